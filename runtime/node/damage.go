@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
@@ -17,6 +19,8 @@ const (
 	// stream. Each request makes them read the whole stream.
 	askAgainAtStart = 2 * time.Second
 	askAgainRunning = 15 * time.Second
+	// maxRepeatPause limits the pause before a rejected rebuild is repeated.
+	maxRepeatPause = 10 * time.Minute
 )
 
 // corruptBlock matches the server's last words before it truncates a stream's block at a damaged record.
@@ -104,6 +108,20 @@ type damageWatch struct {
 	asked time.Time
 	// yield has the damaged streams that another node can lead.
 	yield []string
+	// pause grows with each rejected rebuild in a row, because the restart itself may be what causes the elections.
+	pause    time.Duration
+	repeatAt time.Time
+}
+
+// postpone delays the next restart by a random time, so that nodes which one election affected do not stop together.
+func (w *damageWatch) postpone() {
+	w.pause = retry.Backoff{Min: askAgainRunning, Max: maxRepeatPause}.Next(w.pause)
+	w.repeatAt = time.Now().Add(retry.Jitter(w.pause))
+}
+
+// due reports whether it is time to ask the other nodes.
+func (w *damageWatch) due() bool {
+	return time.Since(w.asked) > askAgainRunning || w.asked.Before(w.repeatAt) && time.Now().After(w.repeatAt)
 }
 
 // Damage returns the damaged copies of streams on this node, including those that have been replaced.
@@ -138,14 +156,14 @@ func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 		case storecheck.Damaged:
 			damaged = append(damaged, r)
 		case storecheck.Rebuilding:
-			n.finishRebuild(r)
+			n.finishRebuild(r, w)
 		}
 	}
 	if len(damaged) == 0 {
-		*w = damageWatch{}
+		w.asked, w.yield = time.Time{}, nil
 		return
 	}
-	if time.Since(w.asked) > askAgainRunning && n.canRebuild(ctx, damaged, w) {
+	if w.due() && n.canRebuild(ctx, damaged, w) {
 		n.opts.Log.Warn("restarting the embedded NATS server to rebuild damaged streams")
 		if err := n.restart(ctx); err != nil && ctx.Err() == nil {
 			n.opts.Log.Error("cannot restart the embedded NATS server", "error", err) // look tries again
@@ -162,8 +180,8 @@ func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 
 // canRebuild reports whether the other nodes can replace all damaged streams, and keep serving during the restart.
 func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report, w *damageWatch) bool {
-	*w = damageWatch{asked: time.Now()}
-	can := true
+	w.asked, w.yield = time.Now(), nil
+	can := w.asked.After(w.repeatAt)
 	for _, r := range damaged {
 		// The stream has grown since the report, and after the restart PrepareStore compares what it has now.
 		own, err := n.store.Inspect(ctx, r.Stream)
@@ -172,8 +190,11 @@ func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report
 		if others.InUse().Count(storecheck.CopyIntact)+others.Count(storecheck.CopyUnchecked) > 0 {
 			w.yield = append(w.yield, r.Stream)
 		}
-		// A damaged copy that is not in use counts, because its node may be waiting for this one to leave.
 		stopped := others.Count(storecheck.CopyIntact) - others.InUse().Count(storecheck.CopyIntact)
+		// Without an intact leader, the node of a damaged copy that is not in use may be waiting for this one to leave.
+		if others.IntactLeader() {
+			stopped += others.Count(storecheck.CopyDamaged) - others.InUse().Count(storecheck.CopyDamaged)
+		}
 		running := len(others) - others.Count(storecheck.CopyUnreachable) - stopped
 		majority := (len(others)+1)/2 + 1
 		can = can && err == nil && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
@@ -184,7 +205,7 @@ func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report
 }
 
 // finishRebuild ends the rebuild of a stream once this server has caught up, or the stream has been deleted.
-func (n *NATSServer) finishRebuild(r storecheck.Report) {
+func (n *NATSServer) finishRebuild(r storecheck.Report, w *damageWatch) {
 	if len(n.recovering([]string{r.Stream})) > 0 {
 		return
 	}
@@ -198,7 +219,8 @@ func (n *NATSServer) finishRebuild(r storecheck.Report) {
 		if i < 0 {
 			continue
 		}
-		if account.Streams[i].State.LastSeq < r.LastSeq {
+		recreated := account.Streams[i].Created.After(r.Found)
+		if account.Streams[i].State.LastSeq < r.LastSeq && !recreated {
 			return
 		}
 		rejected = r.SourceTerm != 0 && termOf(n.srv, r.Stream) != r.SourceTerm
@@ -213,9 +235,11 @@ func (n *NATSServer) finishRebuild(r storecheck.Report) {
 	case err != nil:
 		n.opts.Log.Error("cannot record that a stream was rebuilt", "stream", r.Stream, "error", err)
 	case rejected:
+		w.postpone()
 		n.opts.Log.Warn("a stream's leader changed during its rebuild; rebuilding it again", "stream", r.Stream)
 	default:
-		n.opts.Log.Info("damaged stream rebuilt", "stream", r.Stream, "damaged_files", r.Path)
+		w.pause = 0
+		n.opts.Log.Info("damaged stream rebuilt", "stream", r.Stream, "damaged_files", filepath.Dir(r.Path))
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/assert"
@@ -132,6 +134,29 @@ func TestCanRebuild_OnlyIfTheOthersCanServe(t *testing.T) {
 	assert.True(t, n.canRebuild(t.Context(), reports, &damageWatch{}))
 	others[1].Unconfirmed = true
 	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node's rebuild must end first")
+	others[1] = damagedCopy(0, "")
+	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node is restarting")
+
+	others[1] = intactCopy(3, storecheck.Follower)
+	var postponed damageWatch
+	postponed.postpone()
+	assert.False(t, n.canRebuild(t.Context(), reports, &postponed))
+	assert.Equal(t, []string{"s"}, postponed.yield, "it must not lead meanwhile")
+}
+
+func TestDamageWatch_PausesLongerAfterEachRejection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := damageWatch{asked: time.Now()}
+		w.postpone()
+		assert.False(t, w.due())
+		<-time.After(time.Until(w.repeatAt) + time.Nanosecond)
+		assert.True(t, w.due())
+		for _, seconds := range []time.Duration{30, 60, 120, 240, 480, 600, 600} {
+			w.postpone()
+			pause := seconds * time.Second
+			assert.WithinRange(t, w.repeatAt, time.Now().Add(pause/2), time.Now().Add(pause))
+		}
+	})
 }
 
 func TestRemedy_SuggestsSalvageOnlyIfItHelps(t *testing.T) {

@@ -93,10 +93,11 @@ func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
 	n := rebuilt.server.Load()
 	n.opts.Log = slog.New(slog.DiscardHandler)
 	n.opts.Cluster = &ClusterOptions{}
+	var watch damageWatch
 	inspect := func() storecheck.Copy { return testkit.Must(rebuilt.Inspect(t.Context(), "s"))(t) }
 	rebuild := func(term uint64) storecheck.Condition {
 		r := storecheck.Report{
-			Stream: "s", State: storecheck.Rebuilding, LastSeq: 1, SourceTerm: term,
+			Stream: "s", State: storecheck.Rebuilding, Found: time.Now(), LastSeq: 1, SourceTerm: term,
 			Path: filepath.Join(n.store.Dir, "damaged", "s"),
 		}
 		require.NoError(t, os.MkdirAll(r.Path, 0o700))
@@ -105,7 +106,7 @@ func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
 			return storecheck.Copies{inspect()}.InUse().AnyUnconfirmed(), "other nodes do not know that it may lead"
 		})
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			n.finishRebuild(r)
+			n.finishRebuild(r, &watch)
 			return !inspect().Unconfirmed, "the rebuild has not ended"
 		})
 		return inspect().Condition
@@ -130,4 +131,5 @@ func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
 	awaitLaterTerm(began)
 	assert.Equal(t, storecheck.CopyDamaged, rebuild(began))
 	assert.Contains(t, inspect().Damage, "leader changed")
+	assert.NotZero(t, watch.repeatAt)
 }

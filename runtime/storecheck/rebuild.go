@@ -142,6 +142,11 @@ func (c Copies) damagedMayLead() bool {
 // noLeader is the SourceTerm of a rebuild that began without a leader. It matches no term, so the rebuild is repeated.
 const noLeader uint64 = math.MaxUint64
 
+// IntactLeader reports whether a verified copy leads the stream.
+func (c Copies) IntactLeader() bool {
+	return slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Leader && other.Condition == CopyIntact })
+}
+
 // AnyUnconfirmed reports whether one of the copies is Unconfirmed.
 func (c Copies) AnyUnconfirmed() bool {
 	return slices.ContainsFunc(c, func(other Copy) bool { return other.Unconfirmed })
@@ -236,7 +241,7 @@ func (s Store) newAsidePath(stream string) string {
 // RejectRebuild marks the new copy of a stream as damaged, so that it is rebuilt again. Call it before FinishRebuild.
 func (s Store) RejectRebuild(r Report) error {
 	return writeReport(Report{
-		Stream: r.Stream, State: Damaged, Found: time.Now().UTC(), LastSeq: r.LastSeq, Path: s.streamDir(r.Stream),
+		Stream: r.Stream, State: Damaged, Found: r.Found, LastSeq: r.LastSeq, Path: s.streamDir(r.Stream),
 		Detail: "it may have been rebuilt from another damaged copy, because the stream's leader changed meanwhile",
 	})
 }
@@ -249,10 +254,14 @@ func (s Store) FinishRebuild(r Report) error {
 		return err
 	}
 	for _, earlier := range aside {
-		if earlier.Stream == r.Stream && earlier.State == Repaired {
-			if err := os.RemoveAll(earlier.Path); err != nil {
-				return err
-			}
+		if earlier.Stream != r.Stream || earlier.State != Repaired {
+			continue
+		}
+		if earlier.Found.Equal(r.Found) { // r is a rejected rebuild, and the original may have records that it lacks
+			return os.RemoveAll(r.Path)
+		}
+		if err := os.RemoveAll(earlier.Path); err != nil {
+			return err
 		}
 	}
 	r.State = Repaired

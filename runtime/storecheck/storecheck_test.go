@@ -395,3 +395,33 @@ func TestMoveAside_IncompleteUntilRebuilt(t *testing.T) {
 	require.NoError(t, f.FinishRebuild(reports[0]))
 	assert.NoError(t, f.CheckComplete(t.Context()))
 }
+
+func TestRejectRebuild_KeepsTheOriginalFiles(t *testing.T) {
+	f := newFixture(t)
+	f.flipValue(2)
+	original := f.verify()[0]
+	rebuild := func(r Report) Report {
+		require.NoError(t, f.MoveAside(r))
+		require.NoError(t, os.MkdirAll(f.blocksDir(r.Stream), 0o700))
+		aside, err := f.asideReports()
+		require.NoError(t, err)
+		return aside[slices.IndexFunc(aside, func(r Report) bool { return r.State == Rebuilding })]
+	}
+	r := rebuild(original)
+	kept := r.Path + "-original" // the names have only milliseconds
+	require.NoError(t, os.Rename(r.Path, kept))
+	r.Path = kept
+	for range 2 {
+		require.NoError(t, f.RejectRebuild(r))
+		require.NoError(t, f.FinishRebuild(r))
+		require.ErrorContains(t, f.CheckComplete(t.Context()), "leader changed")
+		r = rebuild(f.verify()[0])
+	}
+	require.NoError(t, f.FinishRebuild(r))
+	require.NoError(t, f.CheckComplete(t.Context()))
+	reports, err := f.Reports()
+	require.NoError(t, err)
+	require.Len(t, reports, 1)
+	assert.Equal(t, kept, reports[0].Path)
+	assert.Equal(t, original.Detail, reports[0].Detail)
+}

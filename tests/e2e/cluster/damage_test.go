@@ -252,6 +252,33 @@ func TestDamagedStore_TwoOfThreeCopies(t *testing.T) {
 	}
 }
 
+// The node that is unreachable when the rebuild begins could be damaged too, and win the first election.
+func TestDamagedStore_RepeatsARebuildAfterAnElection(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	nodes := formWithParameters(t)
+	for _, n := range nodes {
+		n.Kill()
+	}
+	awaitLog := func(text string) {
+		t.Helper()
+		testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+			return strings.Contains(nodes[0].Output(), text), nodes[0].Output()
+		})
+	}
+	flipBit(t, nodes[0], victim)
+	nodes[0].Start()
+	nodes[1].Start()
+	awaitLog("rebuilding it from the other nodes")
+	nodes[2].Start()
+	awaitLog("rebuilding it again")
+	awaitLog("damaged stream rebuilt")
+	awaitCopy(t, nodes[0], victim)
+	awaitDoctor(t, nodes[0], 0, "note: the copy of KV_spinifex-ssm on n1 was found damaged")
+	assert.Contains(t, nodes[0].Spinifex("doctor").Stdout, `in the record "spinifex-ssm.`, "the original damage")
+	hasParameters(t, nodes[0], -1)
+}
+
 func formWithParameters(t *testing.T) []*cloud.Node {
 	t.Helper()
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)

@@ -275,7 +275,9 @@ func TestDamagedStore_RepeatsARebuildAfterAnElection(t *testing.T) {
 	awaitLog("damaged stream rebuilt")
 	awaitCopy(t, nodes[0], victim)
 	awaitDoctor(t, nodes[0], 0, "note: the copy of KV_spinifex-ssm on n1 was found damaged")
-	assert.Contains(t, nodes[0].Spinifex("doctor").Stdout, `in the record "spinifex-ssm.`, "the original damage")
+	kept := testkit.Must(filepath.Glob(filepath.Join(nodes[0].Dir, "nats/cluster/damaged/*/damage.json")))(t)
+	require.Len(t, kept, 1)
+	assert.Contains(t, string(testkit.Must(os.ReadFile(kept[0]))(t)), "in the record", "the original files are kept")
 	hasParameters(t, nodes[0], -1)
 }
 

@@ -234,6 +234,8 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 		switch {
 		case c.Command == "locks ls":
 			found = missing(c.Command, slices.DeleteFunc(c.Output.([]any), isOnDemandLease), out.Output)
+		case strings.HasPrefix(c.Command, "quota ls "):
+			found = missing(c.Command, withoutShrinkingUsage(c.Output.([]any)), out.Output)
 		case strings.HasPrefix(c.Command, "audit "):
 			found = missingEvents(t, c, out, time.Now())
 		default:
@@ -262,6 +264,20 @@ func hasRevision(t *testing.T) bool {
 func isOnDemandLease(lock any) bool {
 	key := lock.(map[string]any)["key"].(string)
 	return strings.Contains(key, ".=session.") || strings.HasPrefix(key, "eks.cluster.")
+}
+
+// withoutShrinkingUsage removes the usage that falls on its own, when data is compacted or expires.
+func withoutShrinkingUsage(quotas []any) []any {
+	shrinking := []any{
+		"dynamodb.table-bytes", "logs.event-bytes", "sqs.message-bytes", "states.execution-bytes",
+		"states.open-executions",
+	}
+	for _, item := range quotas {
+		if quota := item.(map[string]any); slices.Contains(shrinking, quota["dimension"]) {
+			delete(quota, "used")
+		}
+	}
+	return quotas
 }
 
 // doctorStatus returns the exit status that doctor must have. Until 6b93e6c it ignored failed resources, and the

@@ -13,18 +13,19 @@ const (
 	kernelThread = 0x00200000            // PF_KTHREAD
 )
 
-// busyTime returns the CPU time that the whole machine has used.
-func (m Machine) busyTime() (time.Duration, error) {
+// cpuTimes returns the CPU time that the whole machine has used, and the time that it has waited for its host.
+func (m Machine) cpuTimes() (busy, stolen time.Duration, _ error) {
 	text, err := fs.ReadFile(m.Proc, "stat")
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	var label string
-	var user, nice, system, idle, iowait, irq, softirq int64
-	if _, err := fmt.Sscan(string(text), &label, &user, &nice, &system, &idle, &iowait, &irq, &softirq); err != nil {
-		return 0, fmt.Errorf("parse /proc/stat: %w", err)
+	var user, nice, system, idle, iowait, irq, softirq, steal int64
+	_, err = fmt.Sscan(string(text), &label, &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal)
+	if err != nil {
+		return 0, 0, fmt.Errorf("parse /proc/stat: %w", err)
 	}
-	return time.Duration(user+nice+system+irq+softirq) * tick, nil
+	return time.Duration(user+nice+system+irq+softirq) * tick, time.Duration(steal) * tick, nil
 }
 
 type process struct {

@@ -15,7 +15,7 @@ const (
 	// idleLimit applies before a benchmark, and includes the kernel.
 	idleLimit  = 0.2
 	idleWindow = 2 * time.Second
-	// MeanLimit applies to other processes during a whole benchmark.
+	// MeanLimit applies to other processes during a whole benchmark, and separately to the steal time.
 	MeanLimit = 0.1
 	// PeakLimit applies to them during each Interval.
 	PeakLimit = 0.5
@@ -36,7 +36,7 @@ type Machine struct {
 // Await waits until the machine is idle, or returns ErrBusy after the limit. It returns how long the machine was busy.
 func (m Machine) Await(ctx context.Context, limit time.Duration) (waited time.Duration, _ error) {
 	for {
-		before, err := m.busyTime()
+		before, _, err := m.cpuTimes()
 		if err != nil {
 			return waited, err
 		}
@@ -44,7 +44,7 @@ func (m Machine) Await(ctx context.Context, limit time.Duration) (waited time.Du
 		if err := retry.Sleep(ctx, idleWindow); err != nil {
 			return waited, err
 		}
-		after, err := m.busyTime()
+		after, _, err := m.cpuTimes()
 		if err != nil {
 			return waited, err
 		}
@@ -65,10 +65,15 @@ type Load struct {
 	Mean, Peak float64
 	// Busiest is the process that used the most during the peak, counting its exited children.
 	Busiest string
+	// Stolen is what a virtual machine's host withheld on average.
+	Stolen float64
 }
 
 // Check returns ErrBusy if the load is over a limit.
 func (l Load) Check() error {
+	if l.Stolen > MeanLimit {
+		return fmt.Errorf("%w: its host withheld %.2f cores (limit %.2f)", ErrBusy, l.Stolen, MeanLimit)
+	}
 	if l.Mean <= MeanLimit && l.Peak <= PeakLimit {
 		return nil
 	}
@@ -82,6 +87,10 @@ func (m Machine) Watch(done <-chan struct{}) (Load, error) {
 	var total time.Duration
 	began := time.Now()
 	before, err := m.others()
+	if err != nil {
+		return load, err
+	}
+	_, stolenBefore, err := m.cpuTimes()
 	if err != nil {
 		return load, err
 	}
@@ -105,7 +114,13 @@ func (m Machine) Watch(done <-chan struct{}) (Load, error) {
 		}
 		before = after
 	}
-	load.Mean = total.Seconds() / max(time.Since(began), Interval).Seconds()
+	_, stolenAfter, err := m.cpuTimes()
+	if err != nil {
+		return load, err
+	}
+	elapsed := max(time.Since(began), Interval).Seconds()
+	load.Mean = total.Seconds() / elapsed
+	load.Stolen = (stolenAfter - stolenBefore).Seconds() / elapsed
 	return load, nil
 }
 

@@ -58,6 +58,9 @@ func TestWatch(t *testing.T) {
 		"steady work": {func(files fstest.MapFS, now int) {
 			files["20/stat"] = stat(1, 0, now/5, 0)
 		}, ErrBusy},
+		"a busy host": {func(files fstest.MapFS, now int) {
+			files["stat"] = &fstest.MapFile{Data: fmt.Appendf(nil, "cpu  0 0 0 0 0 0 0 %d\n", now/5)}
+		}, ErrBusy},
 		"a burst between two samples": {func(files fstest.MapFS, now int) {
 			if now > 3000 {
 				files["1/stat"] = stat(0, 0, 0, 300)
@@ -74,6 +77,7 @@ func TestWatch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := fakeMachine(func(now int) fstest.MapFS {
 				files := fstest.MapFS{
+					"stat":    {Data: fmt.Appendf(nil, "cpu  %d 0 0 0 0 0 0 %d\n", now, 9000+now/50)},
 					"1/stat":  stat(0, 0, 0, 0),
 					"2/stat":  stat(0, kernelThread, now, 0),
 					"10/stat": stat(1, 0, 0, now),
@@ -94,7 +98,7 @@ func TestWatch(t *testing.T) {
 
 func TestMachine_RealProc(t *testing.T) {
 	m := Machine{Proc: os.DirFS("/proc"), Self: os.Getpid()}
-	busy, err := m.busyTime()
+	busy, _, err := m.cpuTimes()
 	require.NoError(t, err)
 	assert.Positive(t, busy)
 	others, err := m.others()

@@ -144,7 +144,9 @@ const noLeader uint64 = math.MaxUint64
 
 // IntactLeader reports whether a verified copy leads the stream.
 func (c Copies) IntactLeader() bool {
-	return slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Leader && other.Condition == CopyIntact })
+	return slices.ContainsFunc(c, func(other Copy) bool {
+		return other.Role == Leader && other.Condition == CopyIntact
+	})
 }
 
 // AnyUnconfirmed reports whether one of the copies is Unconfirmed.

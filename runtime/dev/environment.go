@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 )
 
 var (
@@ -95,5 +96,5 @@ func wrapCLI(dir string) error {
 service=$(printf %s "$1" | tr a-z- A-Z_)
 endpoint=$(printenv "AWS_ENDPOINT_URL_$service")
 exec ` + quoted + ` --endpoint-url "${endpoint:-$AWS_ENDPOINT_URL}" "$@"` + "\n"
-	return os.WriteFile(filepath.Join(dir, "aws"), []byte(script), 0o700)
+	return forksafe.WriteProgram(filepath.Join(dir, "aws"), []byte(script), 0o700)
 }

@@ -6,28 +6,21 @@ import (
 	"net"
 	"strconv"
 	"syscall"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 )
-
-// releaseTimeout is how long a child process that is just starting may keep a copy of a closed listener.
-const releaseTimeout = 2 * time.Second
 
 // awaitRelease waits until the addresses, which this process has just closed, can be listened on again. It leaves
 // errors to the next listener.
 func awaitRelease(ctx context.Context, addrs ...string) {
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
+	probe := func(_, addr string) (port int, err error) {
+		_, port, err = probeListen(ctx, addr)
+		return port, err
+	}
 	for _, addr := range addrs {
-		for {
-			_, _, err := probeListen(ctx, addr)
-			if !errors.Is(err, syscall.EADDRINUSE) || retry.Sleep(ctx, readyPoll) != nil {
-				break
-			}
-		}
+		_, _ = forksafe.Bind(ctx, probe, "tcp", addr)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 	"github.com/mulgadc/spinifex/providers/container/containerd/api"
 	"github.com/mulgadc/spinifex/providers/container/shim"
 )
@@ -40,7 +41,7 @@ func (d *Driver) registerTask(ctx context.Context, g *guest, spaces *holder, con
 	runtime := api.Runtime{Binary: filepath.Join(dir, "wrapper"), Root: dir}
 	program, state := d.runc.Paths()
 	err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), os.MkdirAll(state, 0o700),
-		os.WriteFile(runtime.Binary, []byte(runcWrapper), 0o700))
+		forksafe.WriteProgram(runtime.Binary, []byte(runcWrapper), 0o700))
 	for name, target := range map[string]string{
 		"nsenter": d.nsenter, "runc": program, "mounts": spaces.path("mnt"), d.containerd.Namespace: state,
 	} {

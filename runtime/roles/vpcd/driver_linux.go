@@ -1,6 +1,7 @@
 package vpcd
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 	"github.com/mulgadc/spinifex/providers/netdriver/linux"
 	"github.com/mulgadc/spinifex/providers/netdriver/wireguard"
@@ -50,7 +52,7 @@ type lockedDriver struct {
 func (d *lockedDriver) Close() error { return errors.Join(d.Driver.Close(), d.lock.Close()) }
 
 func lockHost() (net.Listener, error) {
-	lock, err := net.Listen("unix", lockName)
+	lock, err := forksafe.Bind(context.Background(), net.Listen, "unix", lockName)
 	if errors.Is(err, unix.EADDRINUSE) {
 		return nil, errors.New("another spinifex process manages this host's networks")
 	}

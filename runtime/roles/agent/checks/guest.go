@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 )
 
 const (
@@ -68,10 +70,7 @@ func copyInto(root, file string) error {
 	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 		return err
 	}
-	// A process that is forked meanwhile would keep the file open for writing, and so keep it from being executed.
-	syscall.ForkLock.RLock()
-	err = os.WriteFile(target, content, 0o755)
-	syscall.ForkLock.RUnlock()
+	err = forksafe.WriteProgram(target, content, 0o755)
 	for path := target; len(path) >= len(root); path = filepath.Dir(path) {
 		err = errors.Join(err, os.Chmod(path, 0o755))
 	}

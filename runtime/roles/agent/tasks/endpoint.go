@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 	"github.com/mulgadc/spinifex/foundation/seal/tokenkey"
 	"github.com/mulgadc/spinifex/foundation/seats"
 )
@@ -38,7 +39,7 @@ const (
 func (s *supervisor) serveMetadata(ctx context.Context) (err error) {
 	var listener net.Listener
 	if s.spec.Network == machinesapi.NetworkHost {
-		listener, err = net.Listen("tcp", cmp.Or(s.snapshot().Endpoint, "127.0.0.1:0"))
+		listener, err = forksafe.Bind(ctx, net.Listen, "tcp", cmp.Or(s.snapshot().Endpoint, "127.0.0.1:0"))
 	} else if s.spec.Network != machinesapi.NetworkNone && s.network != nil {
 		if s.link, err = s.network.Link(netip.MustParseAddr(endpointAddr)); err == nil {
 			listener, err = s.link.Listen(80)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/forksafe"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/netdriver/redirect"
 )
@@ -81,14 +82,14 @@ func (p *proxy) listen(ctx context.Context) (port int, _ error) {
 	context.AfterFunc(ctx, func() { p.supervisor.driver.ports.Release(1) })
 	address := net.JoinHostPort(p.supervisor.driver.address, fmt.Sprint(p.port.HostPort))
 	if p.port.UDP {
-		conn, err := net.ListenPacket("udp", address)
+		conn, err := forksafe.Bind(ctx, net.ListenPacket, "udp", address)
 		if err != nil {
 			return 0, err
 		}
 		p.supervisor.background.Go(func() { p.serveUDP(ctx, conn) })
 		return conn.LocalAddr().(*net.UDPAddr).Port, nil
 	}
-	listener, err := net.Listen("tcp", address)
+	listener, err := forksafe.Bind(ctx, net.Listen, "tcp", address)
 	if err != nil {
 		return 0, err
 	}

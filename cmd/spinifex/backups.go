@@ -248,7 +248,7 @@ func backupRow(b repository.Backup, status string) []string {
 		return []string{b.ID, "-", "-", "-", "unreadable"}
 	}
 	if len(b.Missing) > 0 {
-		status += fmt.Sprintf(", lacks %d items", len(b.Missing))
+		status += ", lacks " + countOf(len(b.Missing), "item")
 	}
 	size := binarySize(b.StateBytes + b.Bytes)
 	return []string{b.ID, b.Created.Format(time.RFC3339), strconv.FormatInt(b.Blobs, 10), size, status}
@@ -260,7 +260,9 @@ func newBackupsLs(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ls DIRECTORY",
 		Short: "List the backups of a repository",
-		Long:  "List the backups of a repository, oldest first. SIZE is before deduplication.",
+		Long: `List the backups of a repository, oldest first. SIZE is before deduplication.
+
+This does not read their data, so it does not show damage. "spinifex backups verify" does.`,
 	}
 	a.offlineCommand(cmd, func(ctx context.Context, repo *repository.Repository) error {
 		backups, err := repo.Backups(ctx)
@@ -270,7 +272,7 @@ func newBackupsLs(a *app) *cobra.Command {
 		return a.print(backups, func(w io.Writer) {
 			rows := backupHeading()
 			for _, b := range backups {
-				rows = append(rows, backupRow(b, "written"))
+				rows = append(rows, backupRow(b, "written, not checked"))
 			}
 			listing(w, rows, "no backups")
 		})
@@ -298,7 +300,7 @@ it, which also repairs the earlier backups that share it.`,
 			status := "intact"
 			if b.Damage.Count > 0 {
 				damaged++
-				status = fmt.Sprintf("%d items damaged", b.Damage.Count)
+				status = countOf(b.Damage.Count, "item") + " damaged"
 			}
 			if b.Damage.State {
 				status += ", cannot be restored"
@@ -311,7 +313,11 @@ it, which also repairs the earlier backups that share it.`,
 				printItems(w, "Damaged in "+b.ID+":", b.Damage.Items)
 				printItems(w, "Missing from "+b.ID+":", b.Missing)
 			}
-			printItems(w, "Damaged files:", report.DamagedFiles)
+			heading := "Damaged files:"
+			if damaged == 0 {
+				heading = "Damaged files, which no backup depends on:"
+			}
+			printItems(w, heading, report.DamagedFiles)
 			fmt.Fprintf(w, "read %s\n", binarySize(report.BytesRead))
 		})
 		switch {
@@ -365,11 +371,11 @@ The newest backup that lacks nothing is always kept, unless --backup names it.`,
 		return a.print(pruned, func(w io.Writer) {
 			if opts.DryRun {
 				printItems(w, "Would remove:", pruned.Removed)
-				fmt.Fprintf(w, "would keep %d backups\n", len(pruned.Kept))
+				fmt.Fprintf(w, "would keep %s\n", countOf(len(pruned.Kept), "backup"))
 				return
 			}
 			printItems(w, "Removed:", pruned.Removed)
-			fmt.Fprintf(w, "kept %d backups, freed %s\n", len(pruned.Kept), binarySize(pruned.BytesFreed))
+			fmt.Fprintf(w, "kept %s, freed %s\n", countOf(len(pruned.Kept), "backup"), binarySize(pruned.BytesFreed))
 		})
 	})
 	return cmd

@@ -107,12 +107,15 @@ func (r *completeRestore) checkDamage(damage repository.Damage) error {
 		return nil
 	}
 	advice := adviceEarlierBackup
-	if !damage.State {
+	switch {
+	case !damage.State:
 		advice += ", or restore the rest of this one with --allow-damaged"
+	case r.AllowDamaged:
+		advice = "--allow-damaged can leave out blobs, but not the state: " + advice
 	}
 	items := damage.Items[:min(len(damage.Items), examples)]
-	return fmt.Errorf("backup %s has %d damaged items, including:\n  %s\n%s",
-		r.reader.ID, damage.Count, strings.Join(items, "\n  "), advice)
+	return fmt.Errorf("backup %s is damaged; %d of %d affected items:\n  %s\n%s",
+		r.reader.ID, len(items), damage.Count, strings.Join(items, "\n  "), advice)
 }
 
 func (r *completeRestore) prepare(

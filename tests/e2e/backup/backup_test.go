@@ -109,7 +109,7 @@ func testDamage(t *testing.T, n *cloud.Node, original, id string) {
 	assert.Contains(t, report, "Damaged in "+id+":\n  blob s3/")
 	create(t, n, nil, target)
 	// A backup that lacks nothing is the only one that --keep-last 1 keeps.
-	assert.Contains(t, exits(t, 0, n.Spinifex("backups", "prune", target, "--keep-last", "1")), "kept 1 backups")
+	assert.Contains(t, exits(t, 0, n.Spinifex("backups", "prune", target, "--keep-last", "1")), "kept 1 backup,")
 	assert.NotContains(t, exits(t, 0, n.Spinifex("backups", "verify", target)), "Damaged")
 }
 

@@ -17,6 +17,8 @@ type HealthCheck struct {
 	Name string
 	// Find returns the current problems. An error means that the list may be incomplete, which is reported too.
 	Find func(ctx context.Context) ([]Problem, error)
+	// Local says that Find also reports problems which only this daemon can see, so the doctor asks every daemon.
+	Local bool
 }
 
 // Severity ranks a Problem.

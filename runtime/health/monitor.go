@@ -31,6 +31,8 @@ type Result struct {
 	Counts   map[domainapi.Severity]int `json:"counts,omitzero"`
 	// Error says why the check could not see every resource.
 	Error string `json:"error,omitzero"`
+	// Local is that of the check.
+	Local bool `json:"local,omitzero"`
 }
 
 // Monitor runs health checks. It is safe for concurrent use.
@@ -96,7 +98,7 @@ func (m *Monitor) Check(ctx context.Context) ([]Result, error) {
 
 func (c *check) run(ctx context.Context) Result {
 	problems, err := c.Find(ctx)
-	result := Result{Check: c.Name, Counts: map[domainapi.Severity]int{}}
+	result := Result{Check: c.Name, Local: c.Local, Counts: map[domainapi.Severity]int{}}
 	now := time.Now()
 	seen := make(map[resourceKey]time.Time, len(problems))
 	if err != nil {

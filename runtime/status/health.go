@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -20,8 +21,8 @@ const (
 	healthSubject = "spinifex.health.check"
 	// healthWait allows for a periodic run that is in progress when the request arrives.
 	healthWait = 2*health.CheckTimeout + time.Second
-	// healthAttempts is how many daemons are asked before the doctor gives up.
-	healthAttempts = 2
+	// localWait is how much longer than the first daemon the others may take.
+	localWait = 3 * time.Second
 )
 
 type healthRequest struct {
@@ -48,17 +49,52 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 	daemons := slices.SortedFunc(slices.Values(s.healthCheckers), func(a, b survey.ProcessInfo) int {
 		return a.Started.Compare(b.Started)
 	})
-	err := errors.New(noHealthChecks)
-	for _, daemon := range daemons[:min(len(daemons), healthAttempts)] {
-		var response healthResponse
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	responses := make([]func() (healthResponse, error), len(daemons))
+	for i, daemon := range daemons {
 		request := healthRequest{Process: daemon.Process}
-		response, err = rpc.CallOwner[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
-		if err == nil {
-			return healthFindings(response.Results)
+		responses[i] = sync.OnceValues(func() (healthResponse, error) {
+			return rpc.CallOwner[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
+		})
+		go responses[i]()
+	}
+	var first healthResponse
+	err := errors.New(noHealthChecks)
+	for _, await := range responses {
+		if first, err = await(); err == nil {
+			break
 		}
 	}
-	return []finding.Finding{finding.Faultf(finding.RemedyStatus,
-		"databases, services, instances and other resources could not be checked: %v", err)}
+	if err != nil {
+		return []finding.Finding{finding.Faultf(finding.RemedyStatus,
+			"databases, services, instances and other resources could not be checked: %v", err)}
+	}
+	found := healthFindings(first.Results)
+	defer time.AfterFunc(localWait, cancel).Stop()
+	for i, await := range responses {
+		response, err := await()
+		if err != nil {
+			found = append(found, finding.Warningf(finding.RemedyStatus,
+				"the table and queue logs on %s could not be checked: it did not respond in time", daemons[i].Node))
+		}
+		found = addLocalFindings(found, response.Results)
+	}
+	return found
+}
+
+// addLocalFindings adds the problems that only one daemon can see.
+func addLocalFindings(found []finding.Finding, results []health.Result) []finding.Finding {
+	remote := func(r health.Result) bool { return !r.Local }
+	for _, f := range healthFindings(slices.DeleteFunc(results, remote)) {
+		same := func(other finding.Finding) bool {
+			return other.Check == f.Check && other.Account == f.Account && other.Resource == f.Resource
+		}
+		if f.Resource != "" && !slices.ContainsFunc(found, same) {
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 const remedyListed = "fix the listed findings, then run spinifex doctor again"

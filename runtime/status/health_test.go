@@ -1,12 +1,19 @@
 package status
 
 import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/health"
 	"github.com/mulgadc/spinifex/runtime/status/finding"
 	"github.com/mulgadc/spinifex/runtime/status/survey"
@@ -41,4 +48,38 @@ func TestResourceFindings_OnlyDaemonsOfEarlierReleases(t *testing.T) {
 	require.Len(t, found, 1)
 	assert.True(t, found[0].Fault)
 	assert.Contains(t, found[0].What, "could not be checked")
+}
+
+func TestResourceFindings_IncludeEachDaemonsOwnProblems(t *testing.T) {
+	srv, _, _ := testkit.StartTestJetStream(t)
+	conn := testkit.Must(messaging.Connect(t.Context(), messaging.Options{Name: "doctor", InProcess: srv}))(t)
+	t.Cleanup(conn.Close)
+	var servers sync.WaitGroup
+	t.Cleanup(servers.Wait)
+	find := func(resources ...string) func(context.Context) ([]domainapi.Problem, error) {
+		return func(context.Context) (problems []domainapi.Problem, _ error) {
+			for _, resource := range resources {
+				problems = append(problems, domainapi.Problem{Resource: resource, Severity: domainapi.Warning})
+			}
+			return problems, nil
+		}
+	}
+	var status ClusterStatus
+	for i, node := range []string{"n1", "n2", "n3"} {
+		monitor := health.NewMonitor([]domainapi.HealthCheck{
+			{Name: "cloud", Find: find("seen by " + node)},
+			{Name: "logs", Find: find("log", "view on "+node), Local: true},
+		})
+		servers.Go(func() { _ = ServeHealthChecks(t.Context(), conn, node, monitor) })
+		daemon := survey.ProcessInfo{Process: node, Node: node, Started: time.Unix(int64(i), 0)}
+		status.healthCheckers = append(status.healthCheckers, daemon)
+	}
+	want := []string{"seen by n1", "log", "view on n1", "view on n2", "view on n3"}
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		var got []string
+		for _, f := range status.resourceFindings(t.Context(), conn) {
+			got = append(got, f.Resource)
+		}
+		return slices.Equal(want, got), strings.Join(got, ", ")
+	})
 }

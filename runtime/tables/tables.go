@@ -94,7 +94,7 @@ func (s *Stores) Serve(name string, leases *kvsync.LeaseGroup, handler tablestor
 	campaign := func(ctx context.Context) error { return e.Campaign(ctx, leases, handler) }
 	check := func(ctx context.Context) ([]domainapi.Problem, error) { return s.checkLogs(ctx, name) }
 	return domainapi.Domain{
-		Health: []domainapi.HealthCheck{{Name: name + ".logs", Find: check}},
+		Health: []domainapi.HealthCheck{{Name: name + ".logs", Find: check, Local: true}},
 		Loops: []domainapi.Loop{
 			{Name: name + ".notices", Run: e.ServeNotices},
 			{Name: name + ".views", Run: e.Follow},

@@ -138,6 +138,9 @@ func writeLosses(w io.Writer, losses []operator.Loss) {
 		for _, dropped := range loss.Dropped {
 			fmt.Fprintf(w, "%s: %s\n", loss.Stream, dropped)
 		}
+		if loss.Effect != "" {
+			fmt.Fprintf(w, "%s: %s\n", loss.Stream, loss.Effect)
+		}
 		if loss.Originals != "" {
 			fmt.Fprintf(w, "%s: salvaged; the original files are in %s\n", loss.Stream, loss.Originals)
 		}

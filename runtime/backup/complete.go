@@ -163,6 +163,7 @@ func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (s
 	if err != nil {
 		return header, err
 	}
+	gaps := describeLogGaps(ctx, r.conn, header.Streams)
 	r.Progress(fmt.Sprintf("copying the state: %d streams", len(header.Streams)))
 	for _, stream := range header.Streams {
 		if err := r.copyStream(ctx, writer, stream); err != nil && !r.wasDeleted(ctx, stream) {
@@ -184,7 +185,7 @@ func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (s
 			return header, err
 		}
 	}
-	for _, missing := range slices.Concat(r.volumes.Missing, lost) {
+	for _, missing := range slices.Concat(r.volumes.Missing, gaps, lost) {
 		writer.AddMissing(missing)
 	}
 	return header, checkKeyUnchanged(ctx, r.cfg, r.conn, header)

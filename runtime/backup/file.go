@@ -71,7 +71,7 @@ func writeBackup(
 	if err != nil {
 		return BackupResult{}, err
 	}
-	var missing []string
+	missing := describeLogGaps(ctx, conn, header.Streams)
 	size, err := writeNewFile(path, func(file *os.File) (int64, error) {
 		write := func(w io.Writer) (int64, error) {
 			return statebackup.Write(ctx, conn.JetStream(), w, header, progress)
@@ -86,7 +86,7 @@ func writeBackup(
 				return size, err
 			}
 			if len(added) == 0 {
-				missing = lost
+				missing = append(missing, lost...)
 				return size, checkKeyUnchanged(ctx, cfg, conn, header)
 			}
 			// The file begins with the list of streams, so start again. Other logs may have been deleted meanwhile.

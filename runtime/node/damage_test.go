@@ -74,7 +74,7 @@ func prepareBeside(t *testing.T, data *DataDir, others ...storecheck.Copy) (star
 
 func TestPrepareStore_SalvagedCopy(t *testing.T) {
 	data := damagedMember(t)
-	testkit.Must(Store(data, true).Salvage(t.Context(), true))(t)
+	testkit.Must(Store(data, true).Salvage(t.Context(), storecheck.SalvageOptions{Apply: true}))(t)
 
 	starts, state := prepareBeside(t, data, intactCopy(3, storecheck.Candidate), damagedCopy(3, storecheck.Candidate))
 	assert.False(t, starts, "the others can elect a leader")

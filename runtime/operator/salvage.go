@@ -3,8 +3,11 @@ package operator
 import (
 	"context"
 	"os"
+	"strings"
 
+	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
@@ -24,5 +27,26 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 		return nil, err
 	}
 	defer data.Close()
-	return node.Store(data, cluster.UsesClusterStore(data, state)).Salvage(ctx, apply)
+	losses, err := node.Store(data, cluster.UsesClusterStore(data, state)).Salvage(ctx, storecheck.SalvageOptions{
+		Apply:        apply,
+		Placeholders: map[string]string{queuelog.StreamPrefix: queuelog.DroppedRecord},
+	})
+	for i := range losses {
+		losses[i].Effect = describeEffect(losses[i].Stream)
+	}
+	return losses, err
+}
+
+// describeEffect explains the loss of a log's records, which have no keys that an operator could check.
+func describeEffect(stream string) string {
+	switch {
+	case strings.HasPrefix(stream, queuelog.StreamPrefix):
+		return "messages that these records sent are lost, and those that they deleted or purged are delivered again"
+	case backup.HasTables([]string{stream}):
+		return "the log is repaired from a node's view, so do not delete tables/; " +
+			"if no view has these records, all of the log's data is unavailable until you restore the cloud"
+	case strings.HasPrefix(stream, backup.KubernetesLogPrefix):
+		return "this Kubernetes cluster may not start again until you restore the cloud"
+	}
+	return ""
 }

@@ -2,12 +2,14 @@ package storecheck
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/privatefile"
@@ -18,13 +20,32 @@ type Loss struct {
 	Stream string `json:"stream"`
 	// Dropped describes each damaged part.
 	Dropped []string `json:"dropped"`
+	// Effect says what the loss means for the service whose log the stream is.
+	Effect string `json:"effect,omitzero"`
 	// Originals is the directory that keeps the changed files as they were.
 	Originals string `json:"originals,omitzero"`
 }
 
-// Salvage drops the damaged records of every damaged stream, and keeps all others. Without apply it only says what it
-// would drop. The server must not be running.
-func (s Store) Salvage(ctx context.Context, apply bool) ([]Loss, error) {
+// SalvageOptions configure Salvage.
+type SalvageOptions struct {
+	// Apply drops the records. Without it, Salvage only lists them.
+	Apply bool
+	// Placeholders has a value by the prefix of a log's name. It is stored in place of each record that is missing
+	// between two others, so that readers can tell the operator's decision from damage that can still be repaired.
+	Placeholders map[string]string
+}
+
+func (o SalvageOptions) placeholder(stream string) string {
+	for prefix, value := range o.Placeholders {
+		if strings.HasPrefix(stream, prefix) {
+			return value
+		}
+	}
+	return ""
+}
+
+// Salvage drops the damaged records of every damaged stream, and keeps all others. The server must not be running.
+func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error) {
 	reports, err := s.Verify(ctx)
 	if err != nil {
 		return nil, err
@@ -42,9 +63,9 @@ func (s Store) Salvage(ctx context.Context, apply bool) ([]Loss, error) {
 		if len(loss.Dropped) == 0 {
 			loss.Dropped = []string{r.Detail}
 		}
-		if apply {
+		if opts.Apply {
 			loss.Originals = s.newAsidePath(r.Stream)
-			if err := s.salvageStream(r, loss.Originals); err != nil {
+			if err := s.salvageStream(r, loss.Originals, opts.placeholder(r.Stream)); err != nil {
 				return losses, fmt.Errorf("salvage the stream %s: %w", r.Stream, err)
 			}
 		}
@@ -53,7 +74,7 @@ func (s Store) Salvage(ctx context.Context, apply bool) ([]Loss, error) {
 	return losses, nil
 }
 
-func (s Store) salvageStream(r Report, originals string) error {
+func (s Store) salvageStream(r Report, originals, placeholder string) error {
 	// The stream stays marked until the end, so an interrupted salvage is not taken for an intact copy.
 	if err := writeReport(r); err != nil {
 		return err
@@ -71,12 +92,14 @@ func (s Store) salvageStream(r Report, originals string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	rewriter := blockRewriter{placeholder: placeholder}
 	for _, index := range indexes {
 		b, faults, err := s.scanBlock(r.Stream, index, func(*block, span) bool { return false })
 		if err != nil {
 			return err
 		}
-		if len(faults) == 0 {
+		content := rewriter.rewrite(b)
+		if len(faults) == 0 && len(content) == len(b.data) {
 			continue
 		}
 		file := s.blockFile(r.Stream, index)
@@ -84,7 +107,7 @@ func (s Store) salvageStream(r Report, originals string) error {
 			return err
 		}
 		modified := s.modified(r.Stream, index)
-		if err := privatefile.Write(file, b.withoutBadSpans()); err != nil {
+		if err := privatefile.Write(file, content); err != nil {
 			return err
 		}
 		// Verify derives the time of a crash from the blocks.
@@ -100,6 +123,34 @@ func (s Store) salvageStream(r Report, originals string) error {
 		return writeReport(r)
 	}
 	return s.Accept(r)
+}
+
+// blockRewriter salvages the blocks of one stream, in order.
+type blockRewriter struct {
+	placeholder string
+	// previous is the sequence of the last message so far, or 0.
+	previous uint64
+}
+
+// rewrite returns the valid records of a block, and the placeholders that precede them.
+func (w *blockRewriter) rewrite(b *block) (kept []byte) {
+	bad := b.bad
+	for at := 0; at < len(b.data); {
+		if len(bad) > 0 && bad[0].from == at {
+			at, bad = bad[0].to, bad[1:]
+			continue
+		}
+		record := b.data[at : at+b.claimedLength(at)]
+		at += len(record)
+		if sequence := binary.LittleEndian.Uint64(record[4:]); sequence&sequenceFlags == 0 {
+			for missing := w.previous + 1; w.placeholder != "" && w.previous > 0 && missing < sequence; missing++ {
+				kept = b.appendLike(kept, record, missing, w.placeholder)
+			}
+			w.previous = max(w.previous, sequence)
+		}
+		kept = append(kept, record...)
+	}
+	return kept
 }
 
 // Accept lets a salvaged copy serve.

@@ -168,7 +168,8 @@ func TestParseBlock_WrongSizeOfCompressedBlock(t *testing.T) {
 	for bit := range 7 {
 		data := compressed(t, records)
 		data[len(compressedMagic)+1] ^= 1 << bit
-		assert.Equal(t, records, parseBlock(stream, index, data).withoutBadSpans(), "bit %d", bit)
+		kept := new(blockRewriter).rewrite(parseBlock(stream, index, data))
+		assert.Equal(t, records, kept, "bit %d", bit)
 	}
 }
 
@@ -270,13 +271,13 @@ func TestSalvage_KeepsTheOtherRecords(t *testing.T) {
 	_, damaged := f.block()
 	require.ErrorContains(t, f.CheckComplete(t.Context()), `in the record "things.account.thing.2"`)
 
-	losses, err := f.Salvage(t.Context(), false)
+	losses, err := f.Salvage(t.Context(), SalvageOptions{})
 	require.NoError(t, err)
 	require.Len(t, losses, 1)
 	index, unchanged := f.block()
 	require.Equal(t, damaged, unchanged)
 
-	losses, err = f.Salvage(t.Context(), true)
+	losses, err = f.Salvage(t.Context(), SalvageOptions{Apply: true})
 	require.NoError(t, err)
 	original, err := os.ReadFile(fmt.Sprintf("%s/%d.blk", losses[0].Originals, index))
 	require.NoError(t, err)
@@ -300,7 +301,7 @@ func TestSalvage_KeepsTheTimeOfABlock(t *testing.T) {
 	f.flipValue(2)
 	written := time.Now().Add(-time.Hour).Truncate(time.Second)
 	f.setModified(stream, written)
-	losses, err := f.Salvage(t.Context(), true)
+	losses, err := f.Salvage(t.Context(), SalvageOptions{Apply: true})
 	require.NoError(t, err)
 	require.Len(t, losses, 1)
 	index, _ := f.block()

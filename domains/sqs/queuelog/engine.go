@@ -25,6 +25,9 @@ import (
 // service names the streams and subjects.
 const service = "sqs"
 
+// StreamPrefix begins the names of the logs' streams.
+const StreamPrefix = "spinifex-log-" + service + "-"
+
 // Engine is a daemon's access to the messages of all queues. It is safe for concurrent use.
 type Engine struct {
 	sealer *seal.Sealer
@@ -199,7 +202,7 @@ func (l *logSlot) inspect(read func(*state)) {
 
 // Health returns the check that reports logs which their owner cannot serve, and accounts near their limit.
 func (e *Engine) Health() []domainapi.HealthCheck {
-	return []domainapi.HealthCheck{{Name: "sqs.logs", Find: e.findProblems}}
+	return []domainapi.HealthCheck{{Name: "sqs.logs", Find: e.findProblems, Local: true}}
 }
 
 func (e *Engine) findProblems(ctx context.Context) (problems []domainapi.Problem, _ error) {

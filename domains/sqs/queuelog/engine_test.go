@@ -76,6 +76,8 @@ type faultyLog struct {
 	appends                                          atomic.Int64
 	// leaderFull rejects appends in a way that does not rule out that they are stored.
 	leaderFull atomic.Bool
+	// missing is a record that reads skip, and dropped one that a salvage has replaced.
+	missing, dropped atomic.Uint64
 	// responseDelay is how long the response to an append takes after the record is stored.
 	responseDelay atomic.Int64
 	// beforeResponse, if set, is called at the start of that delay.
@@ -114,6 +116,12 @@ func (l *faultyLog) Append(ctx context.Context, after uint64, record []byte) err
 func (l *faultyLog) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	if l.unreadable.Load() {
 		return 0, nil, context.DeadlineExceeded
+	}
+	if after+1 == l.dropped.Load() {
+		return after + 1, []byte(queuelog.DroppedRecord), nil
+	}
+	if after+1 == l.missing.Load() {
+		after++
 	}
 	return l.Log.Next(ctx, after)
 }

@@ -19,11 +19,21 @@ func (s *store) noteKey(sealed string, number uint64) {
 	s.lastUse[sealed] = max(s.lastUse[sealed], number)
 }
 
-// lastReplaced returns the number of the last record from first on that a replaced sealing key opens, or 0.
+func (s *store) noteDropped(number uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastDropped = max(s.lastDropped, number)
+}
+
+// lastReplaced returns the number of the last record from first on that should leave the log, or 0: a replaced sealing
+// key opens it, or it is a DroppedRecord, which version 0.3 cannot read.
 func (s *store) lastReplaced(first uint64) (last uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.lastUse, func(_ string, number uint64) bool { return number < first })
+	if s.lastDropped >= first {
+		last = s.lastDropped
+	}
 	state := s.sealer.State()
 	position := func(id string) int {
 		return slices.IndexFunc(state.Keys, func(key seal.KeyState) bool { return key.ID == id })

@@ -39,6 +39,10 @@ const (
 	retryPause     = 50 * time.Millisecond
 )
 
+// DroppedRecord replaces a record that an operator's salvage has dropped, and counts as an empty one. A record that is
+// merely missing stops the log instead, because another replica may still have it. No format begins with a zero.
+const DroppedRecord = "\x00dropped"
+
 var (
 	errRead    = errors.New("the stream does not respond")
 	errTrimmed = errors.New("the record is not in the log")
@@ -79,6 +83,8 @@ type store struct {
 	bytes  int
 	// lastUse has the number of the last record of each sealed data key.
 	lastUse map[string]uint64
+	// lastDropped is the number of the last DroppedRecord, or 0.
+	lastDropped uint64
 }
 
 func newStore(log Log, name string, sealer *seal.Sealer) *store {
@@ -117,6 +123,10 @@ func (s *store) encrypt(number uint64, plain []byte) ([]byte, error) {
 }
 
 func (s *store) decrypt(number uint64, record []byte) ([]byte, error) {
+	if string(record) == DroppedRecord {
+		s.noteDropped(number)
+		return nil, nil
+	}
 	d := decoder{rest: record}
 	if format := d.number(); format > recordFormat {
 		return nil, kvstore.ErrNewerVersion

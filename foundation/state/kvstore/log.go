@@ -235,6 +235,15 @@ func (l *Log) Last(ctx context.Context) (uint64, []byte, error) {
 	return logRecord(l.stream.GetLastMsgForSubject(ctx, logSubject(l.name, "records")))
 }
 
+// Extent returns the number of the first retained record, and how many later ones are missing. It reads none of them.
+func (l *Log) Extent(ctx context.Context) (first, missing uint64, _ error) {
+	info, err := l.currentInfo(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	return info.State.FirstSeq, uint64(info.State.NumDeleted), nil
+}
+
 func logRecord(m *jetstream.RawStreamMsg, err error) (uint64, []byte, error) {
 	switch {
 	case errors.Is(err, jetstream.ErrMsgNotFound):

@@ -49,6 +49,12 @@ func (e *Engine) ListBlobs(ctx context.Context, index int, keep func(key string)
 	return e.readLog(ctx, e.logs[index], func(log *kvstore.Log) error { return replica.ListBlobs(ctx, log, keep) })
 }
 
+// CheckRecords returns an error that replica.IsDamage matches if a log could not be restored from a backup, because it
+// has lost a record. It needs no owner.
+func (e *Engine) CheckRecords(ctx context.Context, index int) error {
+	return e.readLog(ctx, e.logs[index], func(log *kvstore.Log) error { return replica.CheckRecords(ctx, log) })
+}
+
 // UnderOtherKeys returns the names of the logs that have data under another sealing key than key, each with a number
 // that rises while its owner re-encrypts the data.
 func (e *Engine) UnderOtherKeys(ctx context.Context, key string) (map[string]uint64, error) {

@@ -33,7 +33,10 @@ type archiver struct {
 	// unconfirmed has the blobs of manifests that may be in the log. A later commit proves that they are not.
 	unconfirmed []blob
 
-	nextProbe, nextScrub time.Time
+	// probedEnd is where the log ended at the last probe, and knownMissing is how many records it lacked.
+	probedEnd, knownMissing uint64
+
+	nextProbe, nextLogProbe, nextScrub time.Time
 	// A failed checkpoint may have been expensive, so it has its own delay.
 	nextCheckpoint time.Time
 	checkpointErr  error
@@ -77,6 +80,7 @@ func (a *archiver) step(ctx context.Context) error {
 		}
 	}
 	archiveErr := a.archive(ctx)
+	a.probeLog(ctx)
 	a.verifyBlobs(ctx)
 	var retireErr error
 	if a.retirementDue(archiveErr != nil || a.checkpointErr != nil) {
@@ -293,22 +297,5 @@ func (a *archiver) verifyBlobs(ctx context.Context) {
 			return
 		}
 		_ = a.archive(ctx) // the next step reports a failure
-	}
-}
-
-// verifyLog requests a checkpoint if a record that a rebuild would read from the log is damaged or missing.
-func (a *archiver) verifyLog(ctx context.Context) {
-	source := a.replica.source
-	end := a.owner.session.position().Number
-	for entry, err := range replog.Replay(ctx, source.next, max(a.manifest.Archived, a.manifest.Checkpoint.Number), 0) {
-		if err == nil {
-			_, err = source.decode(entry.Data)
-		}
-		if errors.Is(err, errDamagedLog) || errors.Is(err, replog.ErrTrimmed) {
-			a.repair = true
-		}
-		if err != nil || entry.Number >= end {
-			return
-		}
 	}
 }

@@ -31,6 +31,8 @@ type Log interface {
 	Trim(ctx context.Context, before uint64) error
 	// News is signalled when another writer appends. Signals may be lost.
 	News() <-chan struct{}
+	// Extent returns the number of the first record, and how many later ones the log has lost.
+	Extent(ctx context.Context) (first, missing uint64, _ error)
 }
 
 // Blobs is the part of objectstore.Store that holds checkpoints and archive segments.

@@ -26,7 +26,7 @@ var (
 type memStore struct {
 	mu      sync.Mutex
 	trimmed uint64
-	records [][]byte
+	records [][]byte // nil for one that a salvage has dropped
 	blobs   map[string][]byte
 	// largest is the size of the largest record that fits, or 0 for any.
 	largest atomic.Int64
@@ -83,11 +83,12 @@ func (s *memStore) append(from *link, after uint64, data []byte) error {
 func (s *memStore) Next(_ context.Context, after uint64) (uint64, []byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	after = max(after, s.trimmed)
-	if after-s.trimmed >= uint64(len(s.records)) {
-		return 0, nil, nil
+	for after = max(after, s.trimmed); after-s.trimmed < uint64(len(s.records)); after++ {
+		if record := s.records[after-s.trimmed]; record != nil {
+			return after + 1, record, nil
+		}
 	}
-	return after + 1, s.records[after-s.trimmed], nil
+	return 0, nil, nil
 }
 
 func (s *memStore) Last(context.Context) (uint64, []byte, error) {
@@ -179,6 +180,17 @@ func (l *link) Last(ctx context.Context) (uint64, []byte, error) {
 		return 0, nil, errInjected
 	}
 	return l.store.Last(ctx)
+}
+
+func (l *link) Extent(ctx context.Context) (first, missing uint64, err error) {
+	first, _, err = l.Next(ctx, 0)
+	store := l.store.clone()
+	for i, record := range store.records {
+		if record == nil && store.trimmed+uint64(i) >= first {
+			missing++
+		}
+	}
+	return first, missing, err
 }
 
 func (l *link) Trim(_ context.Context, before uint64) error {

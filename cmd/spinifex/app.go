@@ -174,6 +174,9 @@ func (a *app) connect(ctx context.Context, cfg *config.Config) (*messaging.Conn,
 	if stopped {
 		timeout = startingTimeout
 		timeoutErr = fmt.Errorf("spinifex is not running in %s: start it with spinifex up", cfg.Node.DataDir)
+	} else if cfg.NATS.URL == "" {
+		timeoutErr = fmt.Errorf("no response from %s within %v, although spinifex is running in %s: "+
+			"its log says what it is waiting for", config.RedactURL(opts.URL), timeout, cfg.Node.DataDir)
 	}
 	waiting, cancel := context.WithTimeoutCause(ctx, timeout, timeoutErr)
 	defer cancel()

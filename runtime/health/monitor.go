@@ -31,7 +31,7 @@ type Result struct {
 	Counts   map[domainapi.Severity]int `json:"counts,omitzero"`
 	// Error says why the check could not see every resource.
 	Error string `json:"error,omitzero"`
-	// Local is that of the check.
+	// Local says that other daemons may find other problems.
 	Local bool `json:"local,omitzero"`
 }
 

@@ -75,7 +75,8 @@ func (s *ClusterStatus) downFindings() []finding.Finding {
 	if stores := s.countStores(); len(down) > 0 && stores.writable < stores.quorum() {
 		return []finding.Finding{finding.Faultf(finding.RemedyStart,
 			"nodes %s do not respond, and nothing can be stored without a majority: "+
-				"run spinifex doctor there, in case only this node is disconnected, or start them; "+
+				"run spinifex doctor there, in case only this node is disconnected, or start them "+
+				"(a node that is starting responds only once a majority is running); "+
 				"if they are lost for good, stop this node and run spinifex cluster recover",
 			strings.Join(down, ", "))}
 	}

@@ -25,6 +25,8 @@ const (
 	localWait = 3 * time.Second
 )
 
+var errSlowDaemon = errors.New("its checks take longer than those of another node")
+
 type healthRequest struct {
 	Process string `json:"process"`
 }
@@ -49,8 +51,8 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 	daemons := slices.SortedFunc(slices.Values(s.healthCheckers), func(a, b survey.ProcessInfo) int {
 		return a.Started.Compare(b.Started)
 	})
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	responses := make([]func() (healthResponse, error), len(daemons))
 	for i, daemon := range daemons {
 		request := healthRequest{Process: daemon.Process}
@@ -71,27 +73,34 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 			"databases, services, instances and other resources could not be checked: %v", err)}
 	}
 	found := healthFindings(first.Results)
-	defer time.AfterFunc(localWait, cancel).Stop()
+	defer time.AfterFunc(localWait, func() { cancel(errSlowDaemon) }).Stop()
 	for i, await := range responses {
 		response, err := await()
 		if err != nil {
 			found = append(found, finding.Warningf(finding.RemedyStatus,
-				"the table and queue logs on %s could not be checked: it did not respond in time", daemons[i].Node))
+				"the table and queue logs on %s could not be checked: %v", daemons[i].Node, err))
 		}
-		found = addLocalFindings(found, response.Results)
+		found = addLocalFindings(found, daemons[i].Node, response.Results)
 	}
 	return found
 }
 
-// addLocalFindings adds the problems that only one daemon can see.
-func addLocalFindings(found []finding.Finding, results []health.Result) []finding.Finding {
-	remote := func(r health.Result) bool { return !r.Local }
-	for _, f := range healthFindings(slices.DeleteFunc(results, remote)) {
-		same := func(other finding.Finding) bool {
+// addLocalFindings adds the problems that only one node's daemon can see.
+func addLocalFindings(found []finding.Finding, node string, results []health.Result) []finding.Finding {
+	shared := func(r health.Result) bool { return !r.Local }
+	for _, f := range healthFindings(slices.DeleteFunc(results, shared)) {
+		known := slices.IndexFunc(found, func(other finding.Finding) bool {
 			return other.Check == f.Check && other.Account == f.Account && other.Resource == f.Resource
-		}
-		if f.Resource != "" && !slices.ContainsFunc(found, same) {
+		})
+		switch {
+		case known < 0 && f.Resource == "":
+			// A daemon that has just started may be unable to check yet.
+			f.Fault, f.What = false, "on "+node+", "+f.What
 			found = append(found, f)
+		case known < 0:
+			found = append(found, f)
+		case f.Fault && f.Resource != "" && !found[known].Fault:
+			found[known] = f
 		}
 	}
 	return found

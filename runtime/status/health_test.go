@@ -83,3 +83,14 @@ func TestResourceFindings_IncludeEachDaemonsOwnProblems(t *testing.T) {
 		return slices.Equal(want, got), strings.Join(got, ", ")
 	})
 }
+
+func TestAddLocalFindings_KeepsFaultsAndFailedChecks(t *testing.T) {
+	results := func(severity domainapi.Severity, failure string) []health.Result {
+		problems := []domainapi.Problem{{Resource: "log", Severity: severity}}
+		return []health.Result{{Check: "logs", Local: true, Problems: problems, Error: failure}}
+	}
+	found := addLocalFindings(healthFindings(results(domainapi.Notice, "")), "n2", results(domainapi.Critical, "late"))
+	require.Len(t, found, 2)
+	assert.True(t, found[0].Fault)
+	assert.Equal(t, "on n2, logs could not be checked: late", found[1].What)
+}

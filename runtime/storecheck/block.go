@@ -213,15 +213,13 @@ func (b *block) describe(file string, s span) string {
 	return fmt.Sprintf("%s, in the record %.200q", text, strings.TrimPrefix(string(subject), "$KV."))
 }
 
-// appendLike appends a record of this block that has the time and the subject of a valid one, and no headers.
-func (b *block) appendLike(data, model []byte, sequence uint64, value string) []byte {
-	subjectEnd := prefixSize + int(binary.LittleEndian.Uint16(model[20:]))
-	start := len(data)
-	data = binary.LittleEndian.AppendUint32(data, uint32(subjectEnd+len(value)+checksumSize))
-	data = binary.LittleEndian.AppendUint64(data, sequence)
-	data = append(append(data, model[12:subjectEnd]...), value...)
-	b.hash.Reset()
-	b.hash.Write(data[start+4 : start+20])
-	b.hash.Write(data[start+prefixSize:])
-	return b.hash.Sum(data)
+// withoutBadSpans returns the valid records.
+func (b *block) withoutBadSpans() []byte {
+	var kept []byte
+	from := 0
+	for _, s := range b.bad {
+		kept = append(kept, b.data[from:s.from]...)
+		from = s.to
+	}
+	return append(kept, b.data[from:]...)
 }

@@ -34,7 +34,7 @@ func FuzzParseBlock(f *testing.F) {
 			end = bad.to
 			damaged += bad.to - bad.from
 		}
-		kept := new(blockRewriter).rewrite(b)
+		kept := b.withoutBadSpans()
 		require.Len(t, kept, len(b.data)-damaged)
 		salvaged := parseBlock(stream, index, kept)
 		require.Empty(t, salvaged.bad)
@@ -51,7 +51,7 @@ func FuzzOverwrittenBlock(f *testing.F) {
 		data := slices.Clone(original)
 		from := int(offset) % len(data)
 		to := from + copy(data[from:], damage)
-		kept := new(blockRewriter).rewrite(parseBlock(stream, index, data))
+		kept := parseBlock(stream, index, data).withoutBadSpans()
 		intact := &block{data: original}
 		for start := 0; start < len(original); {
 			end := start + intact.claimedLength(start)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/cloudwatch/series"
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/runtime/backup"
@@ -27,9 +28,16 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 		return nil, err
 	}
 	defer data.Close()
+	noPoints, err := series.EmptyRecord()
+	if err != nil {
+		return nil, err
+	}
 	losses, err := node.Store(data, cluster.UsesClusterStore(data, state)).Salvage(ctx, storecheck.SalvageOptions{
-		Apply:        apply,
-		Placeholders: map[string]string{queuelog.StreamPrefix: queuelog.DroppedRecord},
+		Apply: apply,
+		Placeholders: map[string]string{
+			queuelog.StreamPrefix: queuelog.DroppedRecord,
+			series.LogStream:      string(noPoints),
+		},
 	})
 	for i := range losses {
 		losses[i].Effect = describeEffect(losses[i].Stream)
@@ -41,9 +49,12 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 func describeEffect(stream string) string {
 	switch {
 	case strings.HasPrefix(stream, queuelog.StreamPrefix):
-		return "messages that these records sent are lost, and those that they deleted or purged are delivered again"
+		return "the messages in these records are lost, and those that they deleted or moved are delivered again"
+	case stream == series.LogStream:
+		return "the data points in these records may be lost"
 	case backup.HasTables([]string{stream}):
-		return "the log is repaired from a node's view, so do not delete tables/; " +
+		return "writes at the very end of the log are lost; " +
+			"earlier ones are recovered from a node's view, so do not delete tables/; " +
 			"if no view has these records, all of the log's data is unavailable until you restore the cloud"
 	case strings.HasPrefix(stream, backup.KubernetesLogPrefix):
 		return "this Kubernetes cluster may not start again until you restore the cloud"

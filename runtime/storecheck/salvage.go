@@ -1,8 +1,8 @@
 package storecheck
 
 import (
+	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,8 +30,9 @@ type Loss struct {
 type SalvageOptions struct {
 	// Apply drops the records. Without it, Salvage only lists them.
 	Apply bool
-	// Placeholders has a value by the prefix of a log's name. It is stored in place of each record that is missing
-	// between two others, so that readers can tell the operator's decision from damage that can still be repaired.
+	// Placeholders has a value by the prefix of a log's name. It is stored in place of each missing record, so that
+	// readers can tell the operator's decision from damage that can still be repaired. Such a log must have one
+	// subject, and lose records only from its beginning.
 	Placeholders map[string]string
 }
 
@@ -50,8 +51,12 @@ func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error)
 	if err != nil {
 		return nil, err
 	}
+	gaps, err := s.findGaps(opts, reports)
+	if err != nil {
+		return nil, err
+	}
 	losses := []Loss{}
-	for _, r := range reports {
+	for _, r := range slices.Concat(reports, gaps) {
 		if r.State == Salvaged {
 			continue
 		}
@@ -74,6 +79,8 @@ func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error)
 	return losses, nil
 }
 
+func tolerateNothing(*block, span) bool { return false }
+
 func (s Store) salvageStream(r Report, originals, placeholder string) error {
 	// The stream stays marked until the end, so an interrupted salvage is not taken for an intact copy.
 	if err := writeReport(r); err != nil {
@@ -92,14 +99,21 @@ func (s Store) salvageStream(r Report, originals, placeholder string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	rewriter := blockRewriter{placeholder: placeholder}
-	for _, index := range indexes {
-		b, faults, err := s.scanBlock(r.Stream, index, func(*block, span) bool { return false })
+	salvaged := (*block).withoutBadSpans
+	if placeholder != "" {
+		log, err := s.newLogRewriter(r.Stream, placeholder)
 		if err != nil {
 			return err
 		}
-		content := rewriter.rewrite(b)
-		if len(faults) == 0 && len(content) == len(b.data) {
+		salvaged = log.rewrite
+	}
+	for _, index := range indexes {
+		b, faults, err := s.scanBlock(r.Stream, index, tolerateNothing)
+		if err != nil {
+			return err
+		}
+		content := salvaged(b)
+		if len(faults) == 0 && bytes.Equal(content, b.data) {
 			continue
 		}
 		file := s.blockFile(r.Stream, index)
@@ -123,34 +137,6 @@ func (s Store) salvageStream(r Report, originals, placeholder string) error {
 		return writeReport(r)
 	}
 	return s.Accept(r)
-}
-
-// blockRewriter salvages the blocks of one stream, in order.
-type blockRewriter struct {
-	placeholder string
-	// previous is the sequence of the last message so far, or 0.
-	previous uint64
-}
-
-// rewrite returns the valid records of a block, and the placeholders that precede them.
-func (w *blockRewriter) rewrite(b *block) (kept []byte) {
-	bad := b.bad
-	for at := 0; at < len(b.data); {
-		if len(bad) > 0 && bad[0].from == at {
-			at, bad = bad[0].to, bad[1:]
-			continue
-		}
-		record := b.data[at : at+b.claimedLength(at)]
-		at += len(record)
-		if sequence := binary.LittleEndian.Uint64(record[4:]); sequence&sequenceFlags == 0 {
-			for missing := w.previous + 1; w.placeholder != "" && w.previous > 0 && missing < sequence; missing++ {
-				kept = b.appendLike(kept, record, missing, w.placeholder)
-			}
-			w.previous = max(w.previous, sequence)
-		}
-		kept = append(kept, record...)
-	}
-	return kept
 }
 
 // Accept lets a salvaged copy serve.

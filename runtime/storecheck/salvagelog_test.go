@@ -2,60 +2,110 @@ package storecheck
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func TestSalvage_Placeholders(t *testing.T) {
-	const log, first, last = "log-1", 3, 60
-	content := func(sequence uint64) []byte { return fmt.Appendf(nil, "record-%02d-%02000d", sequence, 0) }
+const (
+	logStream  = "log-1"
+	logSubject = "log.records"
+	logEnd     = 55
+)
+
+func logRecord(sequence uint64) []byte { return fmt.Appendf(nil, "record-%02d-%02000d", sequence, 0) }
+
+// newLogFixture returns a stopped server's store with a log of several blocks, which is trimmed before a record.
+func newLogFixture(t *testing.T, first uint64) *fixture {
 	ctx := t.Context()
-	f := newFixture(t)
+	f := &fixture{Store: Store{Dir: t.TempDir()}, t: t}
 	f.start()
 	// The size limit selects small blocks.
-	config := jetstream.StreamConfig{Name: log, Subjects: []string{"log"}, MaxBytes: 127_000}
-	written := testkit.Must(f.js.CreateStream(ctx, config))(t)
-	for sequence := uint64(1); sequence <= last; sequence++ {
-		testkit.Must(f.js.Publish(ctx, "log", content(sequence), jetstream.WithExpectLastSequence(sequence-1)))(t)
+	config := jetstream.StreamConfig{Name: logStream, Subjects: []string{logSubject}, MaxBytes: 127_000}
+	log := testkit.Must(f.js.CreateStream(ctx, config))(t)
+	for after := range uint64(logEnd) {
+		testkit.Must(f.js.Publish(ctx, logSubject, logRecord(after+1), jetstream.WithExpectLastSequence(after)))(t)
 	}
-	require.NoError(t, written.Purge(ctx, jetstream.WithPurgeSequence(first)))
+	require.NoError(t, log.Purge(ctx, jetstream.WithPurgeSequence(first)))
 	f.stop()
-	require.GreaterOrEqual(t, len(testkit.Must(f.blocks(log))(t)), 4)
+	return f
+}
 
-	// The first block loses one record in its middle and its last one, and the second is deleted.
-	data := testkit.Must(os.ReadFile(f.blockFile(log, 1)))(t)
-	data[bytes.Index(data, content(5))] ^= 1
-	data[len(data)-100] ^= 1
-	require.NoError(t, os.WriteFile(f.blockFile(log, 1), data, 0o600))
-	require.NoError(t, os.Remove(f.blockFile(log, 2)))
-	var intact []byte
-	for _, index := range testkit.Must(f.blocks(log))(t) {
-		intact = append(intact, testkit.Must(os.ReadFile(f.blockFile(log, index)))(t)...)
-	}
-
-	opts := SalvageOptions{Apply: true, Placeholders: map[string]string{"log-": "dropped"}}
-	require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
-	require.NoError(t, f.CheckComplete(ctx))
-	f.start()
-	salvaged := testkit.Must(f.js.Stream(ctx, log))(t)
-	dropped := 0
-	for sequence := uint64(first); sequence <= last; sequence++ {
-		want := content(sequence)
-		if !bytes.Contains(intact, want) {
-			want = []byte("dropped")
-			dropped++
+// flipInLog damages the last byte of a text.
+func (f *fixture) flipInLog(text []byte) {
+	for _, index := range testkit.Must(f.blocks(logStream))(f.t) {
+		data := testkit.Must(os.ReadFile(f.blockFile(logStream, index)))(f.t)
+		if at := bytes.Index(data, text); at >= 0 {
+			data[at+len(text)-1] ^= 1
+			require.NoError(f.t, os.WriteFile(f.blockFile(logStream, index), data, 0o600))
+			return
 		}
-		got := testkit.Must(salvaged.GetMsg(ctx, sequence, jetstream.WithGetMsgSubject("log")))(t)
-		require.Equal(t, sequence, got.Sequence)
-		require.Equal(t, want, got.Data, "record %d", sequence)
 	}
-	assert.Greater(t, dropped, 10)
-	testkit.Must(f.js.Publish(ctx, "log", nil, jetstream.WithExpectLastSequencePerSubject(last)))(t)
+	require.Fail(f.t, "the log lacks the text")
+}
+
+func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
+	flip := func(sequences ...uint64) func(*fixture) {
+		return func(f *fixture) {
+			for _, sequence := range sequences {
+				f.flipInLog(logRecord(sequence))
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		first   uint64
+		damage  func(*fixture)
+		dropped []uint64
+	}{
+		"middle and end of a block": {3, flip(5, 15), []uint64{5, 15}},
+		"last records":              {3, flip(logEnd-1, logEnd), []uint64{logEnd - 1, logEnd}},
+		"only record":               {logEnd, flip(logEnd), []uint64{logEnd}},
+		"trimmed record":            {6, flip(3), nil},
+		"tombstone": {6, func(f *fixture) {
+			f.flipInLog(binary.LittleEndian.AppendUint64(nil, 2|tombstoneFlag))
+		}, nil},
+		"end that the server has lost": {1, func(f *fixture) {
+			last := slices.Max(testkit.Must(f.blocks(logStream))(f.t))
+			data := testkit.Must(os.ReadFile(f.blockFile(logStream, last)))(f.t)
+			end := bytes.Index(data, logRecord(logEnd-1))
+			require.NoError(f.t, os.WriteFile(f.blockFile(logStream, last), data[:end], 0o600))
+			f.start()
+			f.stop()
+		}, []uint64{logEnd - 1, logEnd}},
+		"file after a crash": {3, func(f *fixture) {
+			require.NoError(f.t, os.Remove(f.blockFile(logStream, 2)))
+			require.Empty(f.t, f.verify())
+		}, []uint64{16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx := t.Context()
+			f := newLogFixture(t, test.first)
+			opts := SalvageOptions{Apply: true, Placeholders: map[string]string{"log-": "dropped"}}
+			require.Empty(t, testkit.Must(f.Salvage(ctx, opts))(t))
+			test.damage(f)
+			require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
+			require.Empty(t, testkit.Must(f.Salvage(ctx, opts))(t))
+
+			f.start()
+			log := testkit.Must(f.js.Stream(ctx, logStream))(t)
+			require.Equal(t, test.first, log.CachedInfo().State.FirstSeq)
+			for sequence := test.first; sequence <= logEnd; sequence++ {
+				want := logRecord(sequence)
+				if slices.Contains(test.dropped, sequence) {
+					want = []byte("dropped")
+				}
+				got := testkit.Must(log.GetMsg(ctx, sequence, jetstream.WithGetMsgSubject(logSubject)))(t)
+				require.Equal(t, sequence, got.Sequence)
+				require.True(t, bytes.Equal(want, got.Data), "record %d is %.12s", sequence, got.Data)
+			}
+			testkit.Must(f.js.Publish(ctx, logSubject, nil, jetstream.WithExpectLastSequencePerSubject(logEnd)))(t)
+		})
+	}
 }

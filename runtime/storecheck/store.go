@@ -110,6 +110,7 @@ func (s Store) blocks(stream string) ([]int, error) {
 type streamConfig struct {
 	Replicas int               `json:"num_replicas"`
 	Metadata map[string]string `json:"metadata"`
+	Subjects []string          `json:"subjects"`
 }
 
 // readConfig reads the configuration of the stream or Raft log in dir. It is empty if it cannot be read.

@@ -168,8 +168,7 @@ func TestParseBlock_WrongSizeOfCompressedBlock(t *testing.T) {
 	for bit := range 7 {
 		data := compressed(t, records)
 		data[len(compressedMagic)+1] ^= 1 << bit
-		kept := new(blockRewriter).rewrite(parseBlock(stream, index, data))
-		assert.Equal(t, records, kept, "bit %d", bit)
+		assert.Equal(t, records, parseBlock(stream, index, data).withoutBadSpans(), "bit %d", bit)
 	}
 }
 

@@ -30,6 +30,12 @@ const (
 	followPause = 200 * time.Millisecond
 )
 
+// LogStream is the name of the log's stream.
+const LogStream = "spinifex-log-" + logOwner + "-" + logID
+
+// EmptyRecord returns a record of the log that changes nothing, for a salvage to store in place of a damaged one.
+func EmptyRecord() ([]byte, error) { return new(record).encode() }
+
 var errLogLost = errors.New("the log of metrics is missing or older than their bucket; restore a backup")
 
 // catchUp applies every record that was acknowledged before the call. Concurrent callers share the requests.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
@@ -61,4 +62,12 @@ func TestPut_ConflictForStoredRecordCountsOnce(t *testing.T) {
 	server.rejection.Store(&jetstream.APIError{ErrorCode: jetstream.JSErrCodeStreamWrongLastSequence})
 	r.put(s, alice, point("m", r.now(), 1))
 	assert.EqualValues(t, 1, r.total(s, alice, metric("m")).Sum)
+}
+
+func TestEmptyRecord_Decodes(t *testing.T) {
+	stored, err := EmptyRecord()
+	require.NoError(t, err)
+	decoded, err := decodeRecord(stored)
+	require.NoError(t, err)
+	require.Equal(t, new(record), decoded)
 }

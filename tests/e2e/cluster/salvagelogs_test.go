@@ -83,7 +83,7 @@ func TestDamagedStore_SalvagedLogs(t *testing.T) {
 	damageLogs(t, n)
 	r := n.Spinifex("bucket", "salvage", "--yes")
 	require.Equal(t, 0, r.Status, r.Stderr)
-	assert.Contains(t, r.Stdout, "messages that these records sent are lost")
+	assert.Contains(t, r.Stdout, "the messages in these records are lost")
 	assert.Contains(t, r.Stdout, "do not delete tables/")
 	r = n.Spinifex("backup", "--stopped", filepath.Join(t.TempDir(), "backup"))
 	assert.Equal(t, 0, r.Status, r.Stderr)

@@ -49,7 +49,7 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 func describeEffect(stream string) string {
 	switch {
 	case strings.HasPrefix(stream, queuelog.StreamPrefix):
-		return "the messages in these records are lost, and those that they deleted or moved are delivered again"
+		return "the messages in these records are lost, and deleted, purged or moved messages may return"
 	case stream == series.LogStream:
 		return "the data points in these records may be lost"
 	case backup.HasTables([]string{stream}):

@@ -25,7 +25,7 @@ const (
 	localWait = 3 * time.Second
 )
 
-var errSlowDaemon = errors.New("its checks take longer than those of another node")
+var errSlowDaemon = errors.New("it did not respond in time")
 
 type healthRequest struct {
 	Process string `json:"process"`

@@ -93,19 +93,19 @@ func (s Store) salvageStream(r Report, originals, placeholder string) error {
 	if err != nil {
 		return err
 	}
+	log, err := s.newLogRewriter(r.Stream, placeholder) // it reads the index
+	if err != nil {
+		return err
+	}
+	salvaged := (*block).withoutBadSpans
+	if log != nil {
+		salvaged = log.rewrite
+	}
 	// The server's index lists the dropped records. Without it, the server builds a new one from the blocks.
 	indexFile := s.indexFile(r.Stream)
 	err = os.Rename(indexFile, filepath.Join(originals, filepath.Base(indexFile)))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
-	}
-	salvaged := (*block).withoutBadSpans
-	if placeholder != "" {
-		log, err := s.newLogRewriter(r.Stream, placeholder)
-		if err != nil {
-			return err
-		}
-		salvaged = log.rewrite
 	}
 	for _, index := range indexes {
 		b, faults, err := s.scanBlock(r.Stream, index, tolerateNothing)

@@ -9,32 +9,32 @@ import (
 	"time"
 )
 
-const (
-	tombstoneFlag = 1 << 62
-	tombstoneSize = prefixSize + checksumSize
-)
+const tombstoneSize = prefixSize + checksumSize
 
-// findGaps reports the logs with placeholders that verify as intact but lack records, as after the loss of a file.
+// findGaps reports the logs with placeholders that verify as intact but lack records, as after the loss of a file. It
+// leaves a cluster's replicas alone, whose gaps may only await Raft's replay or a trim.
 func (s Store) findGaps(opts SalvageOptions, known []Report) (gaps []Report, _ error) {
+	if s.Clustered {
+		return nil, nil
+	}
 	streams, err := s.streams()
 	if err != nil {
 		return nil, err
 	}
 	for _, stream := range streams {
-		placeholder := opts.placeholder(stream)
-		if placeholder == "" || slices.ContainsFunc(known, func(r Report) bool { return r.Stream == stream }) {
+		if slices.ContainsFunc(known, func(r Report) bool { return r.Stream == stream }) {
 			continue
 		}
-		log, err := s.newLogRewriter(stream, placeholder)
-		if err == nil {
+		log, err := s.newLogRewriter(stream, opts.placeholder(stream))
+		if err == nil && log != nil {
 			err = s.eachBlock(stream, func(b *block) { log.rewrite(b) })
 		}
 		if err != nil {
 			return nil, err
 		}
-		if log.added > 0 {
+		if log != nil && log.added > 0 {
 			gaps = append(gaps, Report{
-				Stream: stream, State: Damaged, Detail: fmt.Sprintf("missing records: %d", log.added),
+				Stream: stream, State: Damaged, Detail: fmt.Sprintf("%d of its records are missing", log.added),
 				Found: time.Now().UTC(), LastSeq: log.previous, Path: s.streamDir(stream),
 			})
 		}
@@ -81,19 +81,22 @@ type logRewriter struct {
 	subject, placeholder string
 	// crashed says that a torn write at the end is no loss: it was not acknowledged, or Raft replays it.
 	crashed bool
-	// trimmed is the last stored record that has a tombstone. An earlier one that has lost its own would return, with
-	// a gap behind it. The highest tombstone can be later: the server also writes one for an end that it has lost.
-	trimmed, highestTombstone uint64
-	blocksLeft                int
+	// trimmed is the last stored record that has a tombstone. An earlier record whose tombstone is damaged would
+	// return, with a gap behind it.
+	trimmed uint64
+	// lastDeleted can be higher: the server also marks an end that it has lost, and the gaps that it has copied.
+	lastDeleted uint64
+	blocksLeft  int
 	// previous is the sequence of the last record so far, or 0. lost counts the damaged ones after it.
 	previous, lost uint64
 	added          int
 }
 
+// newLogRewriter returns nil if the stream has no placeholder, or its subject cannot be read.
 func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) {
 	subjects := readConfig(s.streamDir(stream)).Subjects
-	if len(subjects) != 1 {
-		return nil, fmt.Errorf("cannot read the subject of %s from %s", stream, configFile)
+	if placeholder == "" || len(subjects) != 1 {
+		return nil, nil
 	}
 	w := &logRewriter{subject: subjects[0], placeholder: placeholder, crashed: s.closedSizes(stream) == nil}
 	var stored [][2]uint64 // ranges of sequences
@@ -105,8 +108,8 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 			}
 			sequence := sequenceOf(record) &^ sequenceFlags
 			switch last := len(stored) - 1; {
-			case isTombstone(record):
-				w.highestTombstone = max(w.highestTombstone, sequence)
+			case sequenceOf(record)&sequenceFlags != 0:
+				w.lastDeleted = max(w.lastDeleted, sequence)
 				if slices.ContainsFunc(stored, func(r [2]uint64) bool { return r[0] <= sequence && sequence <= r[1] }) {
 					w.trimmed = max(w.trimmed, sequence)
 				}
@@ -121,8 +124,6 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 
 func sequenceOf(record []byte) uint64 { return binary.LittleEndian.Uint64(record[4:]) }
 
-func isTombstone(record []byte) bool { return sequenceOf(record)&tombstoneFlag != 0 }
-
 // rewrite returns the new content of the next block.
 func (w *logRewriter) rewrite(b *block) (kept []byte) {
 	for part, damage := range b.parts() {
@@ -131,9 +132,10 @@ func (w *logRewriter) rewrite(b *block) (kept []byte) {
 			if !damage.torn || !w.crashed {
 				w.lost += w.countRecords(part)
 			}
-		case isTombstone(part) && sequenceOf(part)&^sequenceFlags > w.trimmed: // it would delete a placeholder
 		case sequenceOf(part)&sequenceFlags != 0:
-			kept = append(kept, part...)
+			if sequenceOf(part)&^sequenceFlags <= w.trimmed { // a later one would hide a placeholder
+				kept = append(kept, part...)
+			}
 		case sequenceOf(part) <= w.trimmed:
 			w.lost = 0
 		default:
@@ -144,14 +146,14 @@ func (w *logRewriter) rewrite(b *block) (kept []byte) {
 			w.previous, w.lost = sequenceOf(part), 0
 		}
 	}
-	if w.blocksLeft--; w.blocksLeft > 0 || max(w.previous, w.highestTombstone) == 0 {
+	if w.blocksLeft--; w.blocksLeft > 0 || max(w.previous, w.lastDeleted) == 0 {
 		return kept
 	}
 	// Writers name the record that they follow, so the log must keep its end, and cannot be left with tombstones only.
 	if w.previous == 0 {
-		w.previous, w.lost = w.highestTombstone, max(w.lost, 1)
+		w.previous, w.lost = w.lastDeleted, max(w.lost, 1)
 	}
-	return w.fill(b, kept, max(w.previous+w.lost, w.highestTombstone), uint64(time.Now().UnixNano()))
+	return w.fill(b, kept, max(w.previous+w.lost, w.lastDeleted), uint64(time.Now().UnixNano()))
 }
 
 // countRecords returns how many records a damaged span had at least, other than tombstones.

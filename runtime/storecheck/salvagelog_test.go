@@ -18,6 +18,9 @@ const (
 	logStream  = "log-1"
 	logSubject = "log.records"
 	logEnd     = 55
+
+	tombstoneFlag = 1 << 62
+	erasedFlag    = 1 << 63
 )
 
 func logRecord(sequence uint64) []byte { return fmt.Appendf(nil, "record-%02d-%02000d", sequence, 0) }
@@ -79,6 +82,27 @@ func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 			f.start()
 			f.stop()
 		}, []uint64{logEnd - 1, logEnd}},
+		"end cut off after a clean stop": {1, func(f *fixture) {
+			require.NoError(f.t, f.MarkClosed())
+			last := slices.Max(testkit.Must(f.blocks(logStream))(f.t))
+			size := testkit.Must(os.Stat(f.blockFile(logStream, last)))(f.t).Size()
+			require.NoError(f.t, os.Truncate(f.blockFile(logStream, last), size-100))
+		}, []uint64{logEnd}},
+		"gap copied from another replica": {1, func(f *fixture) {
+			b, _, err := f.scanBlock(logStream, 1, tolerateNothing)
+			require.NoError(f.t, err)
+			var data []byte
+			for record := range b.parts() {
+				switch sequenceOf(record) {
+				case 5:
+				case 6:
+					data = (&logRewriter{previous: 5 | erasedFlag}).fill(b, data, 6|erasedFlag, 1)
+				default:
+					data = append(data, record...)
+				}
+			}
+			require.NoError(f.t, os.WriteFile(f.blockFile(logStream, 1), data, 0o600))
+		}, []uint64{5, 6}},
 		"file after a crash": {3, func(f *fixture) {
 			require.NoError(f.t, os.Remove(f.blockFile(logStream, 2)))
 			require.Empty(f.t, f.verify())

@@ -147,6 +147,10 @@ func (s *store) decrypt(number uint64, record []byte) ([]byte, error) {
 		}
 		s.readKeys.Store(sealed, aead)
 	}
+	// If the server has lost the end of the log, it stores a takeover's empty record under a later number.
+	if len(d.rest) == aead.(cipher.AEAD).Overhead() {
+		return nil, nil
+	}
 	return aead.(cipher.AEAD).Open(nil, nil, d.rest, binary.BigEndian.AppendUint64(nil, number))
 }
 

@@ -25,6 +25,25 @@ func TestOwner_ReloadsLogThatLostRecords(t *testing.T) {
 	})
 }
 
+func TestOwner_AcceptsATakeoverBehindALostEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &faultyLog{}
+		e, stop := startOn(t, log)
+		q := fifo("q")
+		send(t, e, q, "one")
+		stop()
+		_, stop = startOn(t, log)
+		stop()
+		last, takeover, err := log.Last(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, log.Log.Append(t.Context(), last, takeover))
+		log.dropped.Store(last)
+
+		e, _ = startOn(t, log)
+		assert.Equal(t, []string{"one"}, payloads(receive(t, e, q, upToTen(time.Minute, 0))))
+	})
+}
+
 func TestOwner_SkipsOnlyASalvagedRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &faultyLog{}

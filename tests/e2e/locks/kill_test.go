@@ -141,7 +141,8 @@ func TestLeasesOutliveTheLeadersOfTheirStream(t *testing.T) {
 	t.Logf("%d leases at %v: %d kills with less than %v without a renewal, %d lost; %d kills with more, %d lost",
 		leases, ttl, short, outlived, lostShort, long, lostLong)
 	assert.Zero(t, lostShort)
-	assert.LessOrEqual(t, long, *kills/10, "elections that took two rounds")
+	// Rounded up, because NATS's timeouts are random, so even a short run can have one such election.
+	assert.LessOrEqual(t, long, (*kills+9)/10, "elections that took two rounds")
 }
 
 // holdAll holds leases until the end of the test, and acquires again what is lost.

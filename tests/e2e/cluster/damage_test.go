@@ -2,11 +2,13 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 const (
@@ -28,14 +31,20 @@ const (
 
 func parameterValue(i int) string { return fmt.Sprintf("value-of-parameter-%03d", i) }
 
+// parameterInput repeats the value as the pattern, which is what findValue finds. The value itself is sealed, and a
+// description would also be in the record of the change's event.
+func parameterInput(i int) *ssm.PutParameterInput {
+	return &ssm.PutParameterInput{
+		Name: aws.String(fmt.Sprint("p", i)), Value: aws.String(parameterValue(i)), Type: aws.String("String"),
+		AllowedPattern: aws.String(parameterValue(i)),
+	}
+}
+
 func putParameters(t *testing.T, n *cloud.Node) {
 	t.Helper()
 	client := ssm.New(n.Session())
 	for i := range parameters {
-		_, err := client.PutParameter(&ssm.PutParameterInput{
-			Name: aws.String(fmt.Sprint("p", i)), Value: aws.String(parameterValue(i)), Type: aws.String("String"),
-			Description: aws.String(parameterValue(i)), // the value is sealed, so this is what findValue finds
-		})
+		_, err := client.PutParameter(parameterInput(i))
 		require.NoError(t, err)
 	}
 }
@@ -59,6 +68,15 @@ func hasParameters(t *testing.T, n *cloud.Node, dropped int) {
 			return true, ""
 		})
 	}
+}
+
+// lacksParameter checks that a parameter is neither served nor in the node's own files.
+func lacksParameter(t *testing.T, n *cloud.Node, i int) {
+	t.Helper()
+	_, err := ssm.New(n.Session()).GetParameter(&ssm.GetParameterInput{Name: parameterInput(i).Name})
+	assert.ErrorContains(t, err, ssm.ErrCodeParameterNotFound, "p%d on %s", i, n.Name())
+	file, _ := findValue(t, n, i)
+	assert.Empty(t, file, "the copy on %s has p%d", n.Name(), i)
 }
 
 // findValue returns the block of a node's store that has a parameter's value, and the offset; "" if there is none.
@@ -148,6 +166,7 @@ func TestDamagedStore_OneNode(t *testing.T) {
 	n.Start()
 	n.WaitReady()
 	hasParameters(t, n, victim)
+	lacksParameter(t, n, victim)
 	awaitDoctor(t, n, 0, "no faults found")
 }
 
@@ -178,10 +197,7 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 
 	t.Log("damage on all nodes, of which the first to be salvaged lacks the last write")
 	nodes[2].Kill()
-	late := &ssm.PutParameterInput{
-		Name: aws.String(fmt.Sprint("p", parameters)), Value: aws.String(parameterValue(parameters)),
-		Type: aws.String("String"), Description: aws.String(parameterValue(parameters)), Overwrite: aws.Bool(true),
-	}
+	late := parameterInput(parameters).SetOverwrite(true)
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		_, err := ssm.New(nodes[0].Session()).PutParameter(late)
 		return err == nil, fmt.Sprint(err)
@@ -218,8 +234,10 @@ func TestDamagedStore_OneSalvageRepairsThreeNodes(t *testing.T) {
 	t.Parallel()
 	nodes := formWithParameters(t)
 	for _, n := range nodes {
-		n.Kill()
+		n.Stop() // after a kill, the server would restore the dropped record from its Raft log
 	}
+	// Events were still being relayed, so the copies can differ. One salvage is enough only on the latest.
+	slices.SortFunc(nodes, func(a, b *cloud.Node) int { return cmp.Compare(lastSequence(t, b), lastSequence(t, a)) })
 	damageAll(t, nodes, victim, victim+1, victim+2)
 	salvage(t, nodes[0])
 	for _, n := range nodes {
@@ -229,6 +247,7 @@ func TestDamagedStore_OneSalvageRepairsThreeNodes(t *testing.T) {
 		awaitCopy(t, n, victim+1)
 		awaitCopy(t, n, victim+2)
 		hasParameters(t, n, victim)
+		lacksParameter(t, n, victim)
 	}
 	awaitDoctor(t, nodes[0], 0, "no faults found")
 }
@@ -289,6 +308,13 @@ func formWithParameters(t *testing.T) []*cloud.Node {
 		awaitCopy(t, n, parameters-1)
 	}
 	return nodes
+}
+
+// lastSequence returns the number of the latest record in a cluster member's copy of the parameters.
+func lastSequence(t *testing.T, n *cloud.Node) uint64 {
+	t.Helper()
+	store := storecheck.Store{Dir: filepath.Join(n.Dir, "nats/cluster"), Clustered: true}
+	return testkit.Must(store.Inspect(t.Context(), "KV_spinifex-ssm"))(t).LastSeq
 }
 
 // damageAll damages one parameter on each of the stopped nodes, and starts them. All then wait for an intact copy.

@@ -140,7 +140,7 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	if after == 0 && l.stream.CachedInfo().State.LastSeq > 0 { // also of a stream that somebody has purged
 		return ErrConflict
 	}
-	_, err := l.js.Publish(ctx, logSubject(l.name, "records"), record,
+	ack, err := l.js.Publish(ctx, logSubject(l.name, "records"), record,
 		jetstream.WithExpectLastSequencePerSubject(after), jetstream.WithRetryAttempts(0))
 	l.won.Store(err == nil)
 	clustered := l.js.Conn().ConnectedClusterName() != ""
@@ -148,6 +148,9 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	switch {
 	case err == nil:
 		l.tell(appended)
+		if ack.Sequence != after+1 { // the condition holds for the last record that remains
+			return fmt.Errorf("%s has lost its last records, and stored record %d as %d", l.name, after+1, ack.Sequence)
+		}
 	case hasCode(err, wrongSequence), hasCode(err, inFlight):
 		l.tell(outrun)
 		return ErrConflict

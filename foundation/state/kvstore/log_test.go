@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -58,6 +60,25 @@ func TestALogIsNotTrimmedDuringASnapshot(t *testing.T) {
 	require.NoError(t, logs.Delete(ctx, "x"))
 	_, err = logs.Open(ctx, "x", "a")
 	assert.ErrorContains(t, err, "not found")
+}
+
+func TestLog_AppendBehindALostEnd(t *testing.T) {
+	_, _, js := testkit.StartTestJetStream(t)
+	ctx, logs := t.Context(), kvstore.NewLogs(js, size(t, 1), "test", 1<<20)
+	// Logs.Create would forbid the deletion that stands for the loss.
+	config := jetstream.StreamConfig{Name: logStream, Subjects: []string{"spinifex.log." + logStream + ".records"}}
+	stream := testkit.Must(js.CreateStream(ctx, config))(t)
+	log := openLog(t, logs, "a")
+	require.NoError(t, log.Append(ctx, 0, []byte("one")))
+	require.NoError(t, log.Append(ctx, 1, []byte("lost")))
+	require.NoError(t, stream.DeleteMsg(ctx, 2))
+
+	err := replog.Commit(ctx, log, 1, []byte("three"), time.Minute)
+	assert.ErrorIs(t, err, replog.ErrUnknownOutcome, "the writer must not apply it as record 2")
+	assert.ErrorIs(t, err, replog.ErrTrimmed)
+	last, _, err := log.Last(ctx)
+	require.NoError(t, err)
+	assert.EqualValues(t, 3, last, "it is stored once")
 }
 
 func TestALogGetsReplicasAndOutlivesItsLeader(t *testing.T) {

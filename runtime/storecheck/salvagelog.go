@@ -92,19 +92,24 @@ type logRewriter struct {
 	added          int
 }
 
-// newLogRewriter returns nil if the stream has no placeholder, or its subject cannot be read.
+// newLogRewriter returns nil if the stream has no placeholder, or no file has its subject.
 func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) {
-	subjects := readConfig(s.streamDir(stream)).Subjects
-	if placeholder == "" || len(subjects) != 1 {
+	if placeholder == "" {
 		return nil, nil
 	}
-	w := &logRewriter{subject: subjects[0], placeholder: placeholder, crashed: s.closedSizes(stream) == nil}
+	w := &logRewriter{placeholder: placeholder, crashed: s.closedSizes(stream) == nil}
+	if subjects := readConfig(s.streamDir(stream)).Subjects; len(subjects) == 1 {
+		w.subject = subjects[0]
+	}
 	var stored [][2]uint64 // ranges of sequences
-	return w, s.eachBlock(stream, func(b *block) {
+	err := s.eachBlock(stream, func(b *block) {
 		w.blocksLeft++
 		for record, damage := range b.parts() {
 			if damage != nil {
 				continue
+			}
+			if w.subject == "" && sequenceOf(record)&sequenceFlags == 0 { // the configuration is damaged too
+				w.subject = subjectOf(record)
 			}
 			sequence := sequenceOf(record) &^ sequenceFlags
 			switch last := len(stored) - 1; {
@@ -120,9 +125,18 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 			}
 		}
 	})
+	if err != nil || w.subject == "" {
+		return nil, err
+	}
+	return w, nil
 }
 
 func sequenceOf(record []byte) uint64 { return binary.LittleEndian.Uint64(record[4:]) }
+
+// subjectOf returns the subject of a valid record.
+func subjectOf(record []byte) string {
+	return string(record[prefixSize:][:binary.LittleEndian.Uint16(record[20:])])
+}
 
 // rewrite returns the new content of the next block.
 func (w *logRewriter) rewrite(b *block) (kept []byte) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -132,4 +133,21 @@ func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 			testkit.Must(f.js.Publish(ctx, logSubject, nil, jetstream.WithExpectLastSequencePerSubject(logEnd)))(t)
 		})
 	}
+}
+
+func TestSalvage_LogWithoutConfiguration(t *testing.T) {
+	ctx := t.Context()
+	f := newLogFixture(t, 1)
+	f.flipInLog(logRecord(5))
+	file := filepath.Join(f.streamDir(logStream), configFile)
+	config := testkit.Must(os.ReadFile(file))(t)
+	require.NoError(t, os.WriteFile(file, config[1:], 0o600))
+	opts := SalvageOptions{Apply: true, Placeholders: map[string]string{"log-": "dropped"}}
+	require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
+
+	require.NoError(t, os.WriteFile(file, config, 0o600)) // as a cluster does from the stream's assignment
+	f.start()
+	log := testkit.Must(f.js.Stream(ctx, logStream))(t)
+	got := testkit.Must(log.GetMsg(ctx, 5, jetstream.WithGetMsgSubject(logSubject)))(t)
+	require.True(t, string(got.Data) == "dropped", "record %d is %.12s", got.Sequence, got.Data)
 }

@@ -41,7 +41,9 @@ func (p *process) verifyStore(ctx context.Context) error {
 		return nil
 	}
 	p.newStore = p.clusterOptions() == nil && !node.HasStandaloneStore(p.data)
-	return node.PrepareStore(ctx, node.NATSOptions{Data: p.data, Log: p.log, Cluster: p.clusterOptions()})
+	return node.PrepareStore(ctx, node.NATSOptions{
+		Data: p.data, Log: p.log, Cluster: p.clusterOptions(), Inspector: p.member.inspector,
+	})
 }
 
 func (p *process) startNATS(ctx context.Context) error {

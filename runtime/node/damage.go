@@ -43,9 +43,12 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if opts.Cluster == nil {
 		return store.CheckComplete(ctx)
 	}
-	damaged, err := store.Verify(ctx)
+	damaged, lastSeqs, err := store.VerifyWithSequences(ctx)
 	if err != nil {
 		return err
+	}
+	if opts.Inspector != nil {
+		opts.Inspector.lastSeqsAtStart.Store(&lastSeqs)
 	}
 	logged := map[string]string{}
 	for {

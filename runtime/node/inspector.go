@@ -14,9 +14,11 @@ import (
 type Inspector struct {
 	store  storecheck.Store
 	server atomic.Pointer[NATSServer]
+	// lastSeqsAtStart has the last sequence of each stream before the server opened it.
+	lastSeqsAtStart atomic.Pointer[map[string]uint64]
 }
 
-// NewInspector returns the Inspector of a cluster's member. Pass it to StartNATS.
+// NewInspector returns the Inspector of a cluster's member. Pass it to PrepareStore and StartNATS.
 func NewInspector(data *DataDir) *Inspector { return &Inspector{store: Store(data, true)} }
 
 // Inspect verifies this node's copy of a stream. It may block.
@@ -28,11 +30,17 @@ func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy
 		return found, err
 	}
 	srv := i.running()
-	term := termOf(srv, stream) // before the role, so that it is never the term of a later leader
+	group := raftGroupOf(srv, stream) // before the role, so that its term is never that of a later leader
 	found.Role = roleIn(srv, stream)
+	// After a crash the server truncates the stream and replays its Raft log, but the last entries only under a leader.
+	// A damaged node that waited for them to reappear could be the one that the election needs.
+	replaying := found.Role == storecheck.Candidate && !group.EverHadLeader
+	if atStart := i.lastSeqsAtStart.Load(); atStart != nil && replaying && found.Condition == storecheck.CopyIntact {
+		found.LastSeq = max(found.LastSeq, (*atStart)[stream])
+	}
 	switch {
 	case found.Role == storecheck.Leader || found.Role == storecheck.Follower:
-		found.Term = term
+		found.Term = group.Term
 	case found.Unconfirmed:
 		// An empty copy cannot elect a leader, so a node that waited for it to do so would never start.
 		found.Role = ""
@@ -58,22 +66,25 @@ func (i *Inspector) running() *server.Server {
 }
 
 // termOf returns the term of a stream's Raft group, or 0 if the server has none.
-func termOf(srv *server.Server, stream string) uint64 {
+func termOf(srv *server.Server, stream string) uint64 { return raftGroupOf(srv, stream).Term }
+
+// raftGroupOf returns the state of a stream's Raft group, or the zero value if the server has none.
+func raftGroupOf(srv *server.Server, stream string) server.RaftzGroup {
 	const account = server.DEFAULT_GLOBAL_ACCOUNT
 	if srv == nil || !srv.JetStreamEnabled() {
-		return 0
+		return server.RaftzGroup{}
 	}
 	details, err := srv.JszAccount(&server.JSzOptions{Account: account, Streams: true, RaftGroups: true})
 	groups := srv.Raftz(&server.RaftzOptions{AccountFilter: account})
 	if err != nil || groups == nil {
-		return 0
+		return server.RaftzGroup{}
 	}
 	for _, s := range details.Streams {
 		if s.Name == stream {
-			return (*groups)[account][s.RaftGroup].Term
+			return (*groups)[account][s.RaftGroup]
 		}
 	}
-	return 0
+	return server.RaftzGroup{}
 }
 
 func roleIn(srv *server.Server, stream string) storecheck.Role {

@@ -26,21 +26,28 @@ type scan struct {
 // Verify reads every stream of a server that is not running, and returns the copies that are Damaged or Salvaged. It
 // changes nothing.
 func (s Store) Verify(ctx context.Context) ([]Report, error) {
+	reports, _, err := s.VerifyWithSequences(ctx)
+	return reports, err
+}
+
+// VerifyWithSequences is Verify, and also returns the last sequence of each stream.
+func (s Store) VerifyWithSequences(ctx context.Context) (reports []Report, lastSeqs map[string]uint64, _ error) {
 	streams, err := s.streams()
 	if err != nil {
-		return nil, fmt.Errorf("verify the store: %w", err)
+		return nil, nil, fmt.Errorf("verify the store: %w", err)
 	}
-	var reports []Report
+	lastSeqs = map[string]uint64{}
 	for _, stream := range streams {
 		found, err := s.scanStream(ctx, stream)
 		if err != nil {
-			return nil, fmt.Errorf("verify the stream %s: %w", stream, err)
+			return nil, nil, fmt.Errorf("verify the stream %s: %w", stream, err)
 		}
+		lastSeqs[stream] = found.lastSeq
 		if r := s.reportOf(stream, found); r != nil {
 			reports = append(reports, *r)
 		}
 	}
-	return reports, nil
+	return reports, lastSeqs, nil
 }
 
 // reportOf combines a scan with the damage that was recorded earlier. It returns nil for an intact copy.

@@ -73,8 +73,11 @@ func hasParameters(t *testing.T, n *cloud.Node, dropped int) {
 // lacksParameter checks that a parameter is neither served nor in the node's own files.
 func lacksParameter(t *testing.T, n *cloud.Node, i int) {
 	t.Helper()
-	_, err := ssm.New(n.Session()).GetParameter(&ssm.GetParameterInput{Name: parameterInput(i).Name})
-	assert.ErrorContains(t, err, ssm.ErrCodeParameterNotFound, "p%d on %s", i, n.Name())
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		_, err := ssm.New(n.Session()).GetParameter(&ssm.GetParameterInput{Name: parameterInput(i).Name})
+		require.Error(t, err, "p%d on %s", i, n.Name())
+		return strings.Contains(err.Error(), ssm.ErrCodeParameterNotFound), err.Error()
+	})
 	file, _ := findValue(t, n, i)
 	assert.Empty(t, file, "the copy on %s has p%d", n.Name(), i)
 }
@@ -208,7 +211,7 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 	for _, n := range nodes[:2] {
 		n.Kill()
 	}
-	// The last two lose different records, so that each rebuilt copy shows its source.
+	// The last two lose different records. The Raft log can restore either, so the test does not require a loss.
 	damageAll(t, nodes, victim+1, victim+1, victim)
 	salvage(t, nodes[2])
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
@@ -236,8 +239,7 @@ func TestDamagedStore_OneSalvageRepairsThreeNodes(t *testing.T) {
 	for _, n := range nodes {
 		n.Stop() // after a kill, the server would restore the dropped record from its Raft log
 	}
-	// Events were still being relayed, so the copies can differ. One salvage is enough only on the latest.
-	slices.SortFunc(nodes, func(a, b *cloud.Node) int { return cmp.Compare(lastSequence(t, b), lastSequence(t, a)) })
+	sortLatestFirst(t, nodes) // one salvage is enough only on the latest copy
 	damageAll(t, nodes, victim, victim+1, victim+2)
 	salvage(t, nodes[0])
 	for _, n := range nodes {
@@ -267,6 +269,39 @@ func TestDamagedStore_TwoOfThreeCopies(t *testing.T) {
 	}
 	awaitDoctor(t, nodes[0], 0, "no faults found")
 	for _, n := range nodes {
+		hasParameters(t, n, -1)
+	}
+}
+
+// The intact node truncates its copy once a second server runs, and cannot replay all of it without the third.
+func TestDamagedStore_TwoOfThreeCopiesAfterACrash(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	nodes := formWithParameters(t)
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		last := []uint64{lastSequence(t, nodes[0]), lastSequence(t, nodes[1]), lastSequence(t, nodes[2])}
+		return slices.Min(last) == slices.Max(last), fmt.Sprint(last)
+	})
+	for _, n := range nodes {
+		n.Kill()
+	}
+	sortLatestFirst(t, nodes)
+	intact, late, early := nodes[0], nodes[1], nodes[2]
+	beforeCrash := lastSequence(t, intact)
+	flipBit(t, early, victim)
+	flipBit(t, late, victim+1)
+	intact.Start()
+	early.Start()
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		return lastSequence(t, intact) < beforeCrash, "the intact copy has not been truncated"
+	})
+	late.Start()
+	for _, n := range nodes {
+		n.WaitReady()
+	}
+	for _, n := range nodes {
+		awaitCopy(t, n, victim)
+		awaitCopy(t, n, victim+1)
 		hasParameters(t, n, -1)
 	}
 }
@@ -315,6 +350,12 @@ func lastSequence(t *testing.T, n *cloud.Node) uint64 {
 	t.Helper()
 	store := storecheck.Store{Dir: filepath.Join(n.Dir, "nats/cluster"), Clustered: true}
 	return testkit.Must(store.Inspect(t.Context(), "KV_spinifex-ssm"))(t).LastSeq
+}
+
+// sortLatestFirst sorts stopped nodes, whose copies differ if events were still being relayed.
+func sortLatestFirst(t *testing.T, nodes []*cloud.Node) {
+	t.Helper()
+	slices.SortFunc(nodes, func(a, b *cloud.Node) int { return cmp.Compare(lastSequence(t, b), lastSequence(t, a)) })
 }
 
 // damageAll damages one parameter on each of the stopped nodes, and starts them. All then wait for an intact copy.

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -212,12 +213,23 @@ func (s *Store) appendRecord(ctx context.Context, after uint64, r *record) error
 	if err != nil {
 		return err
 	}
-	if err := replog.Commit(ctx, s.log.Load(), after, stored, appendTimeout); err != nil {
+	log := s.log.Load()
+	switch err := replog.Commit(ctx, log, after, stored, appendTimeout); {
+	case err == nil:
+		s.apply(after+1, r, len(stored))
+	case errors.Is(err, replog.ErrTrimmed) && isNextRecord(ctx, log, after, stored):
+		// The server had lost the log's end. The next catch-up skips the gap, and a retry would count twice.
+	default:
 		return appendError(after+1, err)
 	}
-	s.apply(after+1, r, len(stored))
 	s.streams.Hint(appendedSubject, []byte(s.writer)) // readers catch up without it
 	return nil
+}
+
+// isNextRecord reports whether the first record after a position is known to have these bytes.
+func isNextRecord(ctx context.Context, log *kvstore.Log, after uint64, stored []byte) bool {
+	next, err := nextRecord(ctx, log, after)
+	return err == nil && bytes.Equal(next.stored, stored)
 }
 
 func appendError(number uint64, err error) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/replog"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // rejectingServer responds to one append with an error.
@@ -62,6 +63,21 @@ func TestPut_ConflictForStoredRecordCountsOnce(t *testing.T) {
 	server.rejection.Store(&jetstream.APIError{ErrorCode: jetstream.JSErrCodeStreamWrongLastSequence})
 	r.put(s, alice, point("m", r.now(), 1))
 	assert.EqualValues(t, 1, r.total(s, alice, metric("m")).Sum)
+}
+
+func TestPut_BehindALostEndCountsOnce(t *testing.T) {
+	r := newRig(t)
+	s := r.store(Options{})
+	r.put(s, alice, point("m", r.now(), 1))
+	// A message with another subject uses up a number, as a lost record does.
+	ctx := t.Context()
+	config := testkit.Must(r.js.Stream(ctx, "spinifex-log-cloudwatch-points"))(t).CachedInfo().Config
+	config.Subjects = append(config.Subjects, "lost")
+	testkit.Must(r.js.UpdateStream(ctx, config))(t)
+	testkit.Must(r.js.Publish(ctx, "lost", nil))(t)
+
+	r.put(s, alice, point("m", r.now(), 2))
+	assert.EqualValues(t, 3, r.total(s, alice, metric("m")).Sum)
 }
 
 func TestEmptyRecord_Decodes(t *testing.T) {

@@ -130,7 +130,8 @@ func (l *Log) yield(ctx context.Context) {
 
 // Append writes record number after+1. The first record is number 1. It returns [ErrConflict] if after is not the last
 // record or another append is in progress. After any error other than ErrConflict, [ErrFull] and [ErrTooLarge], the
-// record may still be written. Call it through [replog.Commit], which resolves that.
+// record may still be written, under a later number if the server has lost the log's end. Call it through
+// [replog.Commit], which resolves that.
 func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	const accountLimit, serverLimit, wrongSequence, inFlight = 10002, 10023, 10071, 10164
 	l.yield(ctx)
@@ -148,7 +149,7 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	switch {
 	case err == nil:
 		l.tell(appended)
-		if ack.Sequence != after+1 { // the condition holds for the last record that remains
+		if ack.Sequence != after+1 { // the server compares after with the last remaining record
 			return fmt.Errorf("%s has lost its last records, and stored record %d as %d", l.name, after+1, ack.Sequence)
 		}
 	case hasCode(err, wrongSequence), hasCode(err, inFlight):

@@ -98,9 +98,6 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 		return nil, nil
 	}
 	w := &logRewriter{placeholder: placeholder, crashed: s.closedSizes(stream) == nil}
-	if subjects := readConfig(s.streamDir(stream)).Subjects; len(subjects) == 1 {
-		w.subject = subjects[0]
-	}
 	var stored [][2]uint64 // ranges of sequences
 	err := s.eachBlock(stream, func(b *block) {
 		w.blocksLeft++
@@ -108,7 +105,7 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 			if damage != nil {
 				continue
 			}
-			if w.subject == "" && sequenceOf(record)&sequenceFlags == 0 { // the configuration is damaged too
+			if w.subject == "" && sequenceOf(record)&sequenceFlags == 0 {
 				w.subject = subjectOf(record)
 			}
 			sequence := sequenceOf(record) &^ sequenceFlags
@@ -125,6 +122,10 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 			}
 		}
 	})
+	// The records come first, because damage in the configuration can go unnoticed.
+	if subjects := readConfig(s.streamDir(stream)).Subjects; w.subject == "" && len(subjects) == 1 {
+		w.subject = subjects[0]
+	}
 	if err != nil || w.subject == "" {
 		return nil, err
 	}

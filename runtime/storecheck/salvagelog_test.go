@@ -135,13 +135,13 @@ func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 	}
 }
 
-func TestSalvage_LogWithoutConfiguration(t *testing.T) {
+func TestSalvage_LogWithDamagedConfiguration(t *testing.T) {
 	ctx := t.Context()
 	f := newLogFixture(t, 1)
 	f.flipInLog(logRecord(5))
 	file := filepath.Join(f.streamDir(logStream), configFile)
 	config := testkit.Must(os.ReadFile(file))(t)
-	require.NoError(t, os.WriteFile(file, config[1:], 0o600))
+	require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(config, []byte(logSubject), []byte("log.Records")), 0o600))
 	opts := SalvageOptions{Apply: true, Placeholders: map[string]string{"log-": "dropped"}}
 	require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
 

@@ -48,7 +48,9 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 		return err
 	}
 	if opts.Inspector != nil {
-		opts.Inspector.lastSeqsAtStart.Store(&lastSeqs)
+		if err := opts.Inspector.rememberReplayable(lastSeqs); err != nil {
+			return fmt.Errorf("verify the Raft logs: %w", err)
+		}
 	}
 	logged := map[string]string{}
 	for {

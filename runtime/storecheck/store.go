@@ -91,8 +91,10 @@ func subdirectories(dir string) ([]string, error) {
 }
 
 // blocks returns the numbers of a stream's block files in ascending order.
-func (s Store) blocks(stream string) ([]int, error) {
-	entries, err := os.ReadDir(s.blocksDir(stream))
+func (s Store) blocks(stream string) ([]int, error) { return blocksIn(s.blocksDir(stream)) }
+
+func blocksIn(dir string) ([]int, error) {
+	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -278,9 +278,16 @@ func TestDamagedStore_TwoOfThreeCopiesAfterACrash(t *testing.T) {
 	testkit.RequireFull(t)
 	t.Parallel()
 	nodes := formWithParameters(t)
+	// An event that is still being relayed would become the entry that the replay leaves out.
+	const relayed = 2 * time.Second
+	var latest uint64
+	var changed time.Time
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		last := []uint64{lastSequence(t, nodes[0]), lastSequence(t, nodes[1]), lastSequence(t, nodes[2])}
-		return slices.Min(last) == slices.Max(last), fmt.Sprint(last)
+		if slices.Max(last) != latest {
+			latest, changed = slices.Max(last), time.Now()
+		}
+		return slices.Min(last) == latest && time.Since(changed) > relayed, fmt.Sprint(last)
 	})
 	for _, n := range nodes {
 		n.Kill()

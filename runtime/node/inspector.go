@@ -30,7 +30,7 @@ func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy
 		return found, err
 	}
 	srv := i.running()
-	group := raftGroupOf(srv, stream) // before the role, so that its term is never that of a later leader
+	group := raftGroupOf(srv, stream) // read before the role, to avoid reporting a later leader's term
 	found.Role = roleIn(srv, stream)
 	// After a crash the server truncates the stream and replays its Raft log, but the last entries only under a leader.
 	// A damaged node that waited for them to reappear could be the one that the election needs.

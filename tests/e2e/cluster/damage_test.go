@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"cmp"
+	binenc "encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,7 +21,6 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 const (
@@ -355,8 +355,22 @@ func formWithParameters(t *testing.T) []*cloud.Node {
 // lastSequence returns the number of the latest record in a cluster member's copy of the parameters.
 func lastSequence(t *testing.T, n *cloud.Node) uint64 {
 	t.Helper()
-	store := storecheck.Store{Dir: filepath.Join(n.Dir, "nats/cluster"), Clustered: true}
-	return testkit.Must(store.Inspect(t.Context(), "KV_spinifex-ssm"))(t).LastSeq
+	// A record begins with its length and its sequence, whose highest bits are flags.
+	const prefix, lengthFlag, sequenceFlags = 12, 1 << 31, 3 << 62
+	blocks := filepath.Join(n.Dir, "nats/cluster/jetstream/$G/streams/KV_spinifex-ssm/msgs/*.blk")
+	var last uint64
+	for _, file := range testkit.Must(filepath.Glob(blocks))(t) {
+		data, _ := os.ReadFile(file) // the server may have removed it
+		for len(data) >= prefix {
+			length := int(binenc.LittleEndian.Uint32(data) &^ lengthFlag)
+			if length < prefix || length > len(data) {
+				break
+			}
+			last = max(last, binenc.LittleEndian.Uint64(data[4:])&^sequenceFlags)
+			data = data[length:]
+		}
+	}
+	return last
 }
 
 // sortLatestFirst sorts stopped nodes, whose copies differ if events were still being relayed.

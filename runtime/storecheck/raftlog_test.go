@@ -19,20 +19,24 @@ func TestStreamsWithDamagedRaftLogs(t *testing.T) {
 	_, js := c.Connect(t, 0)
 	config := jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3}
 	testkit.Must(js.CreateStream(t.Context(), config))(t)
-	for _, payload := range []string{"first", "second"} {
-		testkit.Must(js.Publish(t.Context(), "s", []byte(payload)))(t)
-	}
 	// A stop would compact the log, so the test reads a copy, which has the layout that a crash leaves.
 	running := Store{Dir: filepath.Dir(c.Servers[c.StreamLeader("s")].StoreDir()), Clustered: true}
 	store := Store{Dir: t.TempDir(), Clustered: true}
 	var file string
 	var log []byte
+	// The server also compacts the log soon after an election, which drops its entries and begins another block.
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
-		files := testkit.Must(filepath.Glob(filepath.Join(running.groupsDir(), "S-*", "msgs", "1.blk")))(t)
-		require.Len(t, files, 1)
-		file = files[0]
-		log = testkit.Must(os.ReadFile(file))(t)
-		return bytes.Contains(log, []byte("second")), "the log is not written yet"
+		for _, payload := range []string{"first", "second"} {
+			testkit.Must(js.Publish(t.Context(), "s", []byte(payload)))(t)
+		}
+		for _, file = range testkit.Must(filepath.Glob(filepath.Join(running.groupsDir(), "S-*", "msgs", "*.blk")))(t) {
+			log, _ = os.ReadFile(file) // a compaction may have deleted it
+			_, rest, _ := bytes.Cut(log, []byte("first"))
+			if bytes.Contains(rest, []byte("second")) {
+				return true, ""
+			}
+		}
+		return false, "no block has both entries"
 	})
 	group := filepath.Dir(filepath.Dir(file))
 	copied := filepath.Join(store.groupsDir(), filepath.Base(group))
@@ -40,7 +44,7 @@ func TestStreamsWithDamagedRaftLogs(t *testing.T) {
 	labels := testkit.Must(os.ReadFile(filepath.Join(group, configFile)))(t)
 	require.NoError(t, os.WriteFile(filepath.Join(copied, configFile), labels, 0o600))
 	damagedWith := func(content []byte) []string {
-		require.NoError(t, os.WriteFile(filepath.Join(copied, "msgs", "1.blk"), content, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(copied, "msgs", filepath.Base(file)), content, 0o600))
 		return testkit.Must(store.StreamsWithDamagedRaftLogs())(t)
 	}
 

@@ -43,14 +43,12 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if opts.Cluster == nil {
 		return store.CheckComplete(ctx)
 	}
-	damaged, lastSeqs, err := store.VerifyWithSequences(ctx)
+	damaged, lastSeqs, err := store.VerifyWithRaftLogs(ctx)
 	if err != nil {
 		return err
 	}
 	if opts.Inspector != nil {
-		if err := opts.Inspector.rememberReplayable(lastSeqs); err != nil {
-			return fmt.Errorf("verify the Raft logs: %w", err)
-		}
+		opts.Inspector.lastSeqsAtStart.Store(&lastSeqs)
 	}
 	logged := map[string]string{}
 	for {
@@ -102,6 +100,9 @@ func remedy(r storecheck.Report, others storecheck.Copies) string {
 		return "start or replace the unreachable nodes, and check the connections to their cluster.listen"
 	case others.Count(storecheck.CopyUnchecked) > 0:
 		return "upgrade the unchecked nodes, so that they can verify their copies"
+	case r.InRaftLog:
+		return "salvage the other nodes if their logs suggest it; " +
+			"if this still persists, restore a backup or run spinifex cluster recover on this node"
 	case r.State == storecheck.Salvaged:
 		return "wait until the other nodes have elected an intact copy"
 	}

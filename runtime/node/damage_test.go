@@ -167,6 +167,8 @@ func TestRemedy_SuggestsSalvageOnlyIfItHelps(t *testing.T) {
 	assert.Contains(t, remedy(damaged, beside(storecheck.CopyDamaged)), "salvage")
 	assert.Contains(t, remedy(damaged, beside(storecheck.CopyUnreachable)), "start or replace")
 	assert.Contains(t, remedy(damaged, beside(storecheck.CopyUnchecked)), "upgrade")
+	inRaftLog := storecheck.Report{State: storecheck.Damaged, InRaftLog: true}
+	assert.Contains(t, remedy(inRaftLog, beside(storecheck.CopyDamaged)), "cluster recover")
 	salvaged := storecheck.Report{State: storecheck.Salvaged}
 	assert.NotContains(t, remedy(salvaged, beside(storecheck.CopyDamaged)), "salvage")
 }

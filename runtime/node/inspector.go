@@ -53,19 +53,6 @@ func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy
 	return found, nil
 }
 
-// rememberReplayable keeps the last sequences of those streams that the server can restore from their Raft logs.
-func (i *Inspector) rememberReplayable(lastSeqs map[string]uint64) error {
-	damaged, err := i.store.StreamsWithDamagedRaftLogs()
-	if err != nil {
-		return err
-	}
-	for _, stream := range damaged {
-		delete(lastSeqs, stream)
-	}
-	i.lastSeqsAtStart.Store(&lastSeqs)
-	return nil
-}
-
 // running returns nil while no server runs.
 func (i *Inspector) running() *server.Server {
 	n := i.server.Load()

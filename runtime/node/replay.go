@@ -52,6 +52,11 @@ func OpenReplayed(
 	if err != nil {
 		return nil, Replay{}, err
 	}
+	// The server would truncate such a log without an error, and its stream need not become shorter for that.
+	damaged, err := Store(data, true).StreamsWithDamagedRaftLogs()
+	if err != nil {
+		return nil, Replay{}, fmt.Errorf("verify the Raft logs: %w", err)
+	}
 	scratch := filepath.Join(dir, "replay")
 	defer os.RemoveAll(scratch)
 	original := os.DirFS(data.Path("nats", "cluster", "jetstream"))
@@ -75,6 +80,9 @@ func OpenReplayed(
 			}
 			if err := copyStream(ctx, filepath.Join(scratch, streams, name), target); err != nil {
 				return nil, result, fmt.Errorf("copy the stream %s: %w", name, err)
+			}
+			if slices.Contains(damaged, name) {
+				result.Incomplete = append(result.Incomplete, name)
 			}
 		case hasFiles:
 			result.Incomplete = append(result.Incomplete, name)

@@ -1,8 +1,11 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -18,11 +21,11 @@ func TestOpenReplayed_AppliesTheRaftLog(t *testing.T) {
 	_, js := c.Connect(t, 0)
 	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3})
 	require.NoError(t, err)
-	publish := func() {
-		_, err := js.Publish(t.Context(), "s", []byte("acknowledged"))
+	publish := func(payload string) {
+		_, err := js.Publish(t.Context(), "s", []byte(payload))
 		require.NoError(t, err)
 	}
-	publish()
+	publish("first")
 	leader := c.StreamLeader("s")
 	follower := c.Servers[(leader+1)%3]
 	var group string
@@ -33,8 +36,8 @@ func TestOpenReplayed_AppliesTheRaftLog(t *testing.T) {
 	})
 	raft := lookupRaftNode(follower, group)
 	require.NoError(t, raft.PauseApply())
-	publish()
-	publish()
+	publish("second")
+	publish("third")
 	written, _, _ := lookupRaftNode(c.Servers[leader], group).Progress()
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		logged, _, _ := raft.Progress()
@@ -61,4 +64,14 @@ func TestOpenReplayed_AppliesTheRaftLog(t *testing.T) {
 	plain, err := OpenCopy(t.Context(), data, t.TempDir(), log)
 	require.NoError(t, err)
 	assert.EqualValues(t, 1, lastSequence(plain), "the node's own files lack the writes, and are unchanged")
+
+	blocks := data.Path("nats", "cluster", "jetstream", "$SYS", "_js_", group, "msgs", "*.blk")
+	for _, file := range testkit.Must(filepath.Glob(blocks))(t) {
+		content := testkit.Must(os.ReadFile(file))(t)
+		require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(content, []byte("third"), []byte("Third")), 0o600))
+	}
+	replayed, result, err = OpenReplayed(t.Context(), data, member, t.TempDir(), time.Minute, log)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"s"}, result.Incomplete, "although the stream is longer than in the node's own files")
+	assert.EqualValues(t, 2, lastSequence(replayed))
 }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 
@@ -32,13 +33,22 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 	if err != nil {
 		return nil, err
 	}
-	losses, err := node.Store(data, cluster.UsesClusterStore(data, state)).Salvage(ctx, storecheck.SalvageOptions{
+	store := node.Store(data, cluster.UsesClusterStore(data, state))
+	unrepairable, err := store.StreamsWithDamagedRaftLogs()
+	if err != nil {
+		return nil, err
+	}
+	losses, err := store.Salvage(ctx, storecheck.SalvageOptions{
 		Apply: apply,
 		Placeholders: map[string]string{
 			queuelog.StreamPrefix: queuelog.DroppedRecord,
 			series.LogStream:      string(noPoints),
 		},
 	})
+	if err == nil && len(losses) == 0 && len(unrepairable) > 0 {
+		return nil, fmt.Errorf("only the Raft logs of %s are damaged, which a salvage cannot repair: "+
+			"start all nodes, and if this one keeps waiting, follow the remedy in its log", strings.Join(unrepairable, ", "))
+	}
 	for i := range losses {
 		losses[i].Effect = describeEffect(losses[i].Stream)
 	}

@@ -20,5 +20,6 @@
 // Without closed.json the server may have been killed during a write. A record that is cut short, or that has a
 // sector of zeros, is then a torn write and no damage, in the places where the server had not yet synced.
 //
-// Raft logs are not verified: the server truncates a damaged log and fetches the rest from the leader.
+// A stream's Raft log is verified before the server starts, and when another node asks about the stream. Damage in it
+// makes the copy damaged, unless only its blocks are read, as for a backup.
 package storecheck

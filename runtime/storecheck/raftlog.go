@@ -1,44 +1,71 @@
 package storecheck
 
 import (
-	"os"
+	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
 )
 
-// StreamsWithDamagedRaftLogs returns the streams whose Raft logs the server cannot replay whole. After a crash it
-// truncates a replicated stream to its last snapshot, so such a copy loses records although its own blocks are intact.
-// The server must not be running.
-func (s Store) StreamsWithDamagedRaftLogs() ([]string, error) {
+func (s Store) groupsDir() string { return filepath.Join(s.Dir, "jetstream", systemAccount, "_js_") }
+
+// RaftGroups returns the names of the Raft groups that have files in the store.
+func (s Store) RaftGroups() ([]string, error) { return subdirectories(s.groupsDir()) }
+
+// groupsByStream returns the Raft groups of each replicated stream.
+func (s Store) groupsByStream() (map[string][]string, error) {
 	groups, err := s.RaftGroups()
-	var damaged []string
+	byStream := map[string][]string{}
 	for _, group := range groups {
-		labels := readConfig(filepath.Join(s.groupsDir(), group)).Metadata
-		if labels["type"] == "stream" && !s.raftLogIntact(group) {
-			damaged = append(damaged, labels["stream"])
+		if labels := readConfig(filepath.Join(s.groupsDir(), group)).Metadata; labels["type"] == "stream" {
+			byStream[labels["stream"]] = append(byStream[labels["stream"]], group)
 		}
 	}
-	return damaged, err
+	return byStream, err
 }
 
-func (s Store) raftLogIntact(group string) bool {
-	dir := filepath.Join(s.groupsDir(), group, "msgs")
-	indexes, err := blocksIn(dir)
+// StreamsWithDamagedRaftLogs returns the sorted names of the streams whose Raft logs the server cannot replay whole.
+func (s Store) StreamsWithDamagedRaftLogs() (streams []string, _ error) {
+	byStream, err := s.groupsByStream()
 	if err != nil {
-		return false
+		return nil, err
 	}
-	for i, index := range indexes {
-		data, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(index)+".blk"))
+	for _, stream := range slices.Sorted(maps.Keys(byStream)) {
+		faults, err := s.scanRaftLogs(byStream[stream])
 		if err != nil {
-			return false
+			return nil, err
 		}
-		b := parseBlock(group, index, data)
-		// An entry is synced before it is applied, so an interrupted write at the end is no loss.
-		lost := func(bad span) bool { return !bad.torn || i < len(indexes)-1 || bad.to < len(b.data) }
-		if slices.ContainsFunc(b.bad, lost) {
-			return false
+		if len(faults) > 0 {
+			streams = append(streams, stream)
 		}
 	}
-	return true
+	return streams, nil
+}
+
+// scanRaftLogs describes the damage in the logs of Raft groups. The server truncates a log at a damaged entry, and
+// after a crash the stream too. It then still votes, so it could elect a node that lacks writes which it had confirmed.
+func (s Store) scanRaftLogs(groups []string) (faults []string, _ error) {
+	for _, group := range groups {
+		dir := filepath.Join(s.groupsDir(), group, "msgs")
+		indexes, err := blocksIn(dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, index := range indexes {
+			// Each entry is synced before it is confirmed, and before the next is written. Tombstones share a sync.
+			interrupted := func(b *block, bad span) bool {
+				return bad.torn && index == indexes[len(indexes)-1] && bad.nextStored.IsZero()
+			}
+			name := strconv.Itoa(index) + ".blk"
+			_, found, err := scanFile(filepath.Join(dir, name), group, index, interrupted)
+			if err != nil {
+				return nil, err
+			}
+			if len(found) > 0 { // their descriptions could quote an entry, which has no subject
+				faults = append(faults, fmt.Sprintf("%s of the Raft log %s has damaged entries", name, group))
+			}
+		}
+	}
+	return faults, nil
 }

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,20 +17,22 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func TestStreamsWithDamagedRaftLogs(t *testing.T) {
+func TestRaftLog_DamageMakesTheCopyDamaged(t *testing.T) {
 	c := testkit.StartTestCluster(t, 3)
 	_, js := c.Connect(t, 0)
 	config := jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3}
 	testkit.Must(js.CreateStream(t.Context(), config))(t)
 	// A stop would compact the log, so the test reads a copy, which has the layout that a crash leaves.
-	running := Store{Dir: filepath.Dir(c.Servers[c.StreamLeader("s")].StoreDir()), Clustered: true}
+	running := Store{Dir: filepath.Dir(c.Servers[0].StoreDir()), Clustered: true}
 	store := Store{Dir: t.TempDir(), Clustered: true}
 	var file string
 	var log []byte
 	// The server also compacts the log soon after an election, which drops its entries and begins another block.
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		for _, payload := range []string{"first", "second"} {
-			testkit.Must(js.Publish(t.Context(), "s", []byte(payload)))(t)
+			if _, err := js.Publish(t.Context(), "s", []byte(payload)); err != nil {
+				return false, err.Error()
+			}
 		}
 		for _, file = range testkit.Must(filepath.Glob(filepath.Join(running.groupsDir(), "S-*", "msgs", "*.blk")))(t) {
 			log, _ = os.ReadFile(file) // a compaction may have deleted it
@@ -43,12 +48,38 @@ func TestStreamsWithDamagedRaftLogs(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Join(copied, "msgs"), 0o700))
 	labels := testkit.Must(os.ReadFile(filepath.Join(group, configFile)))(t)
 	require.NoError(t, os.WriteFile(filepath.Join(copied, configFile), labels, 0o600))
-	damagedWith := func(content []byte) []string {
+	require.NoError(t, os.MkdirAll(store.blocksDir("s"), 0o700))
+	verify := func(content []byte) []Report {
 		require.NoError(t, os.WriteFile(filepath.Join(copied, "msgs", filepath.Base(file)), content, 0o600))
-		return testkit.Must(store.StreamsWithDamagedRaftLogs())(t)
+		reports, _, err := store.VerifyWithRaftLogs(t.Context())
+		require.NoError(t, err)
+		return reports
 	}
+	condition := func() Condition { return testkit.Must(store.Inspect(t.Context(), "s"))(t).Condition }
+	index := testkit.Must(strconv.Atoi(strings.TrimSuffix(filepath.Base(file), ".blk")))(t)
+	b := parseBlock(filepath.Base(group), index, log)
+	whole := b.withoutBadSpans() // the server may have been writing
+	unwritten := make([]byte, 2*sectorSize)
+	tombstone := (&logRewriter{previous: tombstoneFlag}).fill(b, nil, 1|tombstoneFlag, 1)
 
-	assert.Empty(t, damagedWith(log))
-	assert.Empty(t, damagedWith(log[:len(log)-3]), "an interrupted write")
-	assert.Equal(t, []string{"s"}, damagedWith(bytes.ReplaceAll(log, []byte("first"), []byte("First"))))
+	for name, content := range map[string][]byte{
+		"whole":                  whole,
+		"interrupted write":      whole[:len(whole)-3],
+		"interrupted compaction": slices.Concat(whole, unwritten, tombstone),
+	} {
+		assert.Empty(t, verify(content), name)
+		assert.Equal(t, CopyIntact, condition(), name)
+	}
+	for name, content := range map[string][]byte{
+		"flipped bit":          bytes.ReplaceAll(whole, []byte("first"), []byte("First")),
+		"zeros before entries": slices.Concat(unwritten, whole),
+	} {
+		reports := verify(content)
+		require.Len(t, reports, 1, name)
+		assert.Equal(t, Damaged, reports[0].State, name)
+		assert.True(t, reports[0].InRaftLog, name)
+		assert.Equal(t, CopyDamaged, condition(), name)
+		assert.Equal(t, []string{"s"}, testkit.Must(store.StreamsWithDamagedRaftLogs())(t), name)
+		assert.NoError(t, store.CheckComplete(t.Context()), "a backup can still read the blocks")
+	}
 }

@@ -74,7 +74,11 @@ func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
 	if !slices.Contains(streams, stream) {
 		return Copy{Condition: CopyAbsent}, nil
 	}
-	found, err := s.scanStream(ctx, stream)
+	groups, err := s.groupsByStream()
+	if err != nil {
+		return Copy{}, err
+	}
+	found, err := s.scanStream(ctx, stream, groups[stream])
 	if err != nil {
 		return Copy{}, err
 	}
@@ -196,26 +200,18 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 	return deleted || others.Count(CopyIntact, CopyUnchecked) > replicas/2
 }
 
-func (s Store) groupsDir() string { return filepath.Join(s.Dir, "jetstream", systemAccount, "_js_") }
-
-// RaftGroups returns the names of the Raft groups that have files in the store.
-func (s Store) RaftGroups() ([]string, error) { return subdirectories(s.groupsDir()) }
-
 // MoveAside takes a damaged replica and its Raft log out of the store, so that the server fetches the stream from the
 // other nodes. The server must not be running. After a crash it can be called again.
 func (s Store) MoveAside(r Report) error {
 	if err := writeReport(r); err != nil {
 		return err
 	}
-	groups, err := s.RaftGroups()
+	groups, err := s.groupsByStream()
 	if err != nil {
 		return err
 	}
-	for _, group := range groups {
+	for _, group := range groups[r.Stream] {
 		dir := filepath.Join(s.groupsDir(), group)
-		if labels := readConfig(dir).Metadata; labels["type"] != "stream" || labels["stream"] != r.Stream {
-			continue
-		}
 		// The term and the vote stay, or the server could vote twice in one term.
 		for _, part := range []string{"snapshots", "msgs"} {
 			err := os.Rename(filepath.Join(dir, part), filepath.Join(r.Path, group+"-"+part))

@@ -60,7 +60,7 @@ func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error)
 		if r.State == Salvaged {
 			continue
 		}
-		found, err := s.scanStream(ctx, r.Stream)
+		found, err := s.scanStream(ctx, r.Stream, nil)
 		if err != nil {
 			return losses, err
 		}

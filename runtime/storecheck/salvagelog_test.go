@@ -72,6 +72,12 @@ func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 		"last records":              {3, flip(logEnd-1, logEnd), []uint64{logEnd - 1, logEnd}},
 		"only record":               {logEnd, flip(logEnd), []uint64{logEnd}},
 		"trimmed record":            {6, flip(3), nil},
+		"subject length, which has no checksum": {3, func(f *fixture) {
+			data := testkit.Must(os.ReadFile(f.blockFile(logStream, 1)))(f.t)
+			data[prefixSize-2] ^= 1
+			require.NoError(f.t, os.WriteFile(f.blockFile(logStream, 1), data, 0o600))
+			f.flipInLog(logRecord(5))
+		}, []uint64{5}},
 		"tombstone": {6, func(f *fixture) {
 			f.flipInLog(binary.LittleEndian.AppendUint64(nil, 2|tombstoneFlag))
 		}, nil},

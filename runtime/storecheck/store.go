@@ -52,6 +52,8 @@ type Report struct {
 	SourceTerm uint64 `json:"source_term,omitzero"`
 	// Path is the directory that has the damaged files.
 	Path string `json:"path"`
+	// InRaftLog says that the stream's Raft log is damaged, which a salvage does not repair.
+	InRaftLog bool `json:"-"`
 }
 
 // Store is the store directory of a NATS server.

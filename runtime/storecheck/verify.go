@@ -19,26 +19,39 @@ const unsyncedFor = 5 * time.Minute
 
 // scan is the result of reading all blocks of a stream.
 type scan struct {
-	faults  []string
-	lastSeq uint64
+	faults []string
+	// raftFaults are those of the stream's Raft log.
+	raftFaults []string
+	lastSeq    uint64
 }
 
 // Verify reads every stream of a server that is not running, and returns the copies that are Damaged or Salvaged. It
 // changes nothing.
 func (s Store) Verify(ctx context.Context) ([]Report, error) {
-	reports, _, err := s.VerifyWithSequences(ctx)
+	reports, _, err := s.verify(ctx, nil)
 	return reports, err
 }
 
-// VerifyWithSequences is Verify, and also returns the last sequence of each stream.
-func (s Store) VerifyWithSequences(ctx context.Context) (reports []Report, lastSeqs map[string]uint64, _ error) {
+// VerifyWithRaftLogs is Verify for a server that is to rejoin its cluster, where a copy is also damaged if its Raft log
+// is. It also returns the last sequence of each stream.
+func (s Store) VerifyWithRaftLogs(ctx context.Context) (reports []Report, lastSeqs map[string]uint64, _ error) {
+	groups, err := s.groupsByStream()
+	if err != nil {
+		return nil, nil, fmt.Errorf("verify the Raft logs: %w", err)
+	}
+	return s.verify(ctx, groups)
+}
+
+func (s Store) verify(
+	ctx context.Context, groups map[string][]string,
+) (reports []Report, lastSeqs map[string]uint64, _ error) {
 	streams, err := s.streams()
 	if err != nil {
 		return nil, nil, fmt.Errorf("verify the store: %w", err)
 	}
 	lastSeqs = map[string]uint64{}
 	for _, stream := range streams {
-		found, err := s.scanStream(ctx, stream)
+		found, err := s.scanStream(ctx, stream, groups[stream])
 		if err != nil {
 			return nil, nil, fmt.Errorf("verify the stream %s: %w", stream, err)
 		}
@@ -53,24 +66,25 @@ func (s Store) VerifyWithSequences(ctx context.Context) (reports []Report, lastS
 // reportOf combines a scan with the damage that was recorded earlier. It returns nil for an intact copy.
 func (s Store) reportOf(stream string, found scan) *Report {
 	recorded := s.streamReport(stream)
-	if len(found.faults) == 0 {
+	faults := slices.Concat(found.raftFaults, found.faults)
+	if len(faults) == 0 {
 		if recorded != nil {
 			recorded.LastSeq = max(recorded.LastSeq, found.lastSeq)
 		}
 		return recorded
 	}
 	r := &Report{
-		Stream: stream, State: Damaged, Detail: found.faults[0], Found: time.Now().UTC(), LastSeq: found.lastSeq,
-		Path: s.streamDir(stream),
+		Stream: stream, State: Damaged, Detail: faults[0], Found: time.Now().UTC(), LastSeq: found.lastSeq,
+		Path: s.streamDir(stream), InRaftLog: len(found.raftFaults) > 0,
 	}
-	if more := len(found.faults) - 1; more > 0 {
+	if more := len(faults) - 1; more > 0 {
 		r.Detail += fmt.Sprintf(", and there are %d more errors", more)
 	}
 	return r
 }
 
-// scanStream verifies a stream as the server would find it if it started now.
-func (s Store) scanStream(ctx context.Context, stream string) (scan, error) {
+// scanStream verifies a stream and the logs of the given Raft groups as the server would find them if it started now.
+func (s Store) scanStream(ctx context.Context, stream string, groups []string) (scan, error) {
 	indexes, err := s.blocks(stream)
 	if err != nil {
 		return scan{}, err
@@ -99,7 +113,8 @@ func (s Store) scanStream(ctx context.Context, stream string) (scan, error) {
 		found.faults = append(found.faults, faults...)
 		found.lastSeq = max(found.lastSeq, b.lastSeq)
 	}
-	return found, nil
+	found.raftFaults, err = s.scanRaftLogs(groups)
+	return found, err
 }
 
 // shrunkBlocks describes the blocks that have lost data since a clean stop.
@@ -125,9 +140,13 @@ func (s Store) modified(stream string, index int) time.Time {
 	return info.ModTime()
 }
 
-// scanBlock reads a block and describes its damage. A block that the server has just deleted is empty.
 func (s Store) scanBlock(stream string, index int, tolerated func(*block, span) bool) (*block, []string, error) {
-	file := s.blockFile(stream, index)
+	return scanFile(s.blockFile(stream, index), stream, index, tolerated)
+}
+
+// scanFile reads a block of a stream or Raft group, and describes its damage. A block that the server has just deleted
+// is empty.
+func scanFile(file, owner string, index int, tolerated func(*block, span) bool) (*block, []string, error) {
 	var b *block
 	var faults []string
 	// A running server may truncate the file and append to it during a read, so damage has to be seen twice.
@@ -141,7 +160,7 @@ func (s Store) scanBlock(stream string, index int, tolerated func(*block, span) 
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return nil, nil, err
 		}
-		b = parseBlock(stream, index, data)
+		b = parseBlock(owner, index, data)
 		for _, bad := range b.bad {
 			if !tolerated(b, bad) {
 				faults = append(faults, b.describe(filepath.Base(file), bad))

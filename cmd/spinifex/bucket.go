@@ -107,7 +107,7 @@ exits 1 if there are any.
 
 The key of a dropped record is then missing or has an earlier value, so a deleted resource can
 reappear. The original files are kept. In a cluster, a salvaged copy is used only if no other node
-has an intact one. On a single node, it also lets the logs of queues and metrics continue past
+has an intact one. On a single node, it also lets the logs of queues, metrics and tables continue past
 records that have disappeared.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.load()

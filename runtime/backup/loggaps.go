@@ -29,7 +29,7 @@ func describeLogGaps(ctx context.Context, conn *messaging.Conn, streams []string
 			copied := slices.Contains(streams, engine.StreamPrefix(store)+strconv.Itoa(index))
 			if copied && replica.IsDamage(client.CheckRecords(ctx, index)) {
 				missing = append(missing, "the tables of log "+engine.LogName(store, index)+
-					": it has lost records; back up again once its owner has repaired it")
+					": it has lost records; back up again once it is repaired")
 			}
 		}
 	}

@@ -101,8 +101,8 @@ func remedy(r storecheck.Report, others storecheck.Copies) string {
 	case others.Count(storecheck.CopyUnchecked) > 0:
 		return "upgrade the unchecked nodes, so that they can verify their copies"
 	case r.InRaftLog:
-		return "salvage the other nodes if their logs suggest it; " +
-			"if this still persists, restore a backup or run spinifex cluster recover on this node"
+		return "if this persists, restore a backup, or keep this node's records with spinifex cluster recover; " +
+			"salvaging the other nodes instead gives up the records that only this one has"
 	case r.State == storecheck.Salvaged:
 		return "wait until the other nodes have elected an intact copy"
 	}

@@ -4,19 +4,24 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/cloudwatch/series"
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/state/tablestore/engine"
 	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
+	"github.com/mulgadc/spinifex/runtime/tables"
 )
 
 // Loss describes the records that Salvage drops from one stream.
 type Loss = storecheck.Loss
+
+const raftLogRemedy = "start all nodes, and if this one keeps waiting, follow the remedy in its log"
 
 // Salvage drops the damaged records from the store of this node, which must be stopped. Without apply it only lists
 // them.
@@ -38,19 +43,20 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 	if err != nil {
 		return nil, err
 	}
-	losses, err := store.Salvage(ctx, storecheck.SalvageOptions{
-		Apply: apply,
-		Placeholders: map[string]string{
-			queuelog.StreamPrefix: queuelog.DroppedRecord,
-			series.LogStream:      string(noPoints),
-		},
-	})
+	placeholders := map[string]string{queuelog.StreamPrefix: queuelog.DroppedRecord, series.LogStream: string(noPoints)}
+	for _, name := range tables.Names() {
+		placeholders[engine.StreamPrefix(name)] = "" // their records are chained by hashes
+	}
+	losses, err := store.Salvage(ctx, storecheck.SalvageOptions{Apply: apply, Placeholders: placeholders})
 	if err == nil && len(losses) == 0 && len(unrepairable) > 0 {
-		return nil, fmt.Errorf("only the Raft logs of %s are damaged, which a salvage cannot repair: "+
-			"start all nodes, and if this one keeps waiting, follow the remedy in its log", strings.Join(unrepairable, ", "))
+		return nil, fmt.Errorf("only the Raft logs of %s are damaged, which a salvage cannot repair: %s",
+			strings.Join(unrepairable, ", "), raftLogRemedy)
 	}
 	for i := range losses {
 		losses[i].Effect = describeEffect(losses[i].Stream)
+		if slices.Contains(unrepairable, losses[i].Stream) {
+			losses[i].Effect = "its Raft log is damaged too, so the salvaged copy cannot serve: " + raftLogRemedy
+		}
 	}
 	return losses, err
 }

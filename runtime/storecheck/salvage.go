@@ -32,17 +32,18 @@ type SalvageOptions struct {
 	Apply bool
 	// Placeholders has a value by the prefix of a log's name. It is stored in place of each missing record, so that
 	// readers can tell the operator's decision from damage that can still be repaired. Such a log must have one
-	// subject, and lose records only from its beginning.
+	// subject, and lose records only from its beginning. With an empty value the gaps stay, and the log ends at its
+	// last remaining record.
 	Placeholders map[string]string
 }
 
-func (o SalvageOptions) placeholder(stream string) string {
+func (o SalvageOptions) placeholder(stream string) (value string, isLog bool) {
 	for prefix, value := range o.Placeholders {
 		if strings.HasPrefix(stream, prefix) {
-			return value
+			return value, true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // Salvage drops the damaged records of every damaged stream, and keeps all others. The server must not be running.
@@ -70,7 +71,7 @@ func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error)
 		}
 		if opts.Apply {
 			loss.Originals = s.newAsidePath(r.Stream)
-			if err := s.salvageStream(r, loss.Originals, opts.placeholder(r.Stream)); err != nil {
+			if err := s.salvageStream(r, loss.Originals, opts); err != nil {
 				return losses, fmt.Errorf("salvage the stream %s: %w", r.Stream, err)
 			}
 		}
@@ -81,7 +82,7 @@ func (s Store) Salvage(ctx context.Context, opts SalvageOptions) ([]Loss, error)
 
 func tolerateNothing(*block, span) bool { return false }
 
-func (s Store) salvageStream(r Report, originals, placeholder string) error {
+func (s Store) salvageStream(r Report, originals string, opts SalvageOptions) error {
 	// The stream stays marked until the end, so an interrupted salvage is not taken for an intact copy.
 	if err := writeReport(r); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (s Store) salvageStream(r Report, originals, placeholder string) error {
 	if err != nil {
 		return err
 	}
-	log, err := s.newLogRewriter(r.Stream, placeholder) // it reads the index
+	log, err := s.newLogRewriter(r.Stream, opts) // it reads the index
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 const tombstoneSize = prefixSize + checksumSize
 
-// findGaps reports the logs with placeholders that verify as intact but lack records, as after the loss of a file. It
+// findGaps reports the logs that verify as intact but lack records, as after the loss of a file, if a salvage helps. It
 // leaves a cluster's replicas alone, whose gaps may only await Raft's replay or a trim.
 func (s Store) findGaps(opts SalvageOptions, known []Report) (gaps []Report, _ error) {
 	if s.Clustered {
@@ -25,16 +25,16 @@ func (s Store) findGaps(opts SalvageOptions, known []Report) (gaps []Report, _ e
 		if slices.ContainsFunc(known, func(r Report) bool { return r.Stream == stream }) {
 			continue
 		}
-		log, err := s.newLogRewriter(stream, opts.placeholder(stream))
+		log, err := s.newLogRewriter(stream, opts)
 		if err == nil && log != nil {
 			err = s.eachBlock(stream, func(b *block) { log.rewrite(b) })
 		}
 		if err != nil {
 			return nil, err
 		}
-		if log != nil && log.added > 0 {
+		if log != nil && log.missing > 0 {
 			gaps = append(gaps, Report{
-				Stream: stream, State: Damaged, Detail: fmt.Sprintf("%d of its records are missing", log.added),
+				Stream: stream, State: Damaged, Detail: fmt.Sprintf("%d of its records are missing", log.missing),
 				Found: time.Now().UTC(), LastSeq: log.previous, Path: s.streamDir(stream),
 			})
 		}
@@ -76,7 +76,7 @@ func (b *block) parts() iter.Seq2[[]byte, *span] {
 	}
 }
 
-// logRewriter salvages the blocks of a log in order, and leaves its records numbered without gaps.
+// logRewriter salvages the blocks of a log in order, and fills its gaps if it has a placeholder.
 type logRewriter struct {
 	subject, placeholder string
 	// crashed says that a torn write at the end is no loss: it was not acknowledged, or Raft replays it.
@@ -89,12 +89,14 @@ type logRewriter struct {
 	blocksLeft  int
 	// previous is the sequence of the last record so far, or 0. lost counts the damaged ones after it.
 	previous, lost uint64
-	added          int
+	// missing counts the records that get a placeholder, or are cut off the end.
+	missing uint64
 }
 
-// newLogRewriter returns nil if the stream has no placeholder, or no file has its subject.
-func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) {
-	if placeholder == "" {
+// newLogRewriter returns nil if the stream is no log, or cannot be rewritten as one.
+func (s Store) newLogRewriter(stream string, opts SalvageOptions) (*logRewriter, error) {
+	placeholder, isLog := opts.placeholder(stream)
+	if !isLog {
 		return nil, nil
 	}
 	w := &logRewriter{placeholder: placeholder, crashed: s.closedSizes(stream) == nil}
@@ -126,7 +128,9 @@ func (s Store) newLogRewriter(stream, placeholder string) (*logRewriter, error) 
 	if subjects := readConfig(s.streamDir(stream)).Subjects; w.subject == "" && len(subjects) == 1 {
 		w.subject = subjects[0]
 	}
-	if err != nil || w.subject == "" {
+	// Without its tombstones, a log that has no record left would look like a new one.
+	staysEmpty := placeholder == "" && (len(stored) == 0 || stored[len(stored)-1][1] <= w.trimmed)
+	if err != nil || w.subject == "" || staysEmpty {
 		return nil, err
 	}
 	return w, nil
@@ -154,7 +158,7 @@ func (w *logRewriter) rewrite(b *block) (kept []byte) {
 		case sequenceOf(part) <= w.trimmed:
 			w.lost = 0
 		default:
-			if w.previous > 0 {
+			if w.previous > 0 && w.placeholder != "" {
 				kept = w.fill(b, kept, sequenceOf(part)-1, binary.LittleEndian.Uint64(part[12:]))
 			}
 			kept = append(kept, part...)
@@ -162,6 +166,10 @@ func (w *logRewriter) rewrite(b *block) (kept []byte) {
 		}
 	}
 	if w.blocksLeft--; w.blocksLeft > 0 || max(w.previous, w.lastDeleted) == 0 {
+		return kept
+	}
+	if w.placeholder == "" {
+		w.missing = w.lastDeleted - min(w.previous, w.lastDeleted)
 		return kept
 	}
 	// Writers name the record that they follow, so the log must keep its end, and cannot be left with tombstones only.
@@ -193,7 +201,7 @@ func (w *logRewriter) fill(b *block, data []byte, upTo, stored uint64) []byte {
 		b.hash.Write(data[start+4 : start+20])
 		b.hash.Write(data[start+prefixSize:])
 		data = b.hash.Sum(data)
-		w.added++
+		w.missing++
 	}
 	return data
 }

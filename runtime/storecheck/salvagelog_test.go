@@ -55,6 +55,41 @@ func (f *fixture) flipInLog(text []byte) {
 	require.Fail(f.t, "the log lacks the text")
 }
 
+// loseLastTwoRecords truncates the log, and lets the server mark the missing records as deleted.
+func (f *fixture) loseLastTwoRecords() {
+	last := slices.Max(testkit.Must(f.blocks(logStream))(f.t))
+	data := testkit.Must(os.ReadFile(f.blockFile(logStream, last)))(f.t)
+	end := bytes.Index(data, logRecord(logEnd-1))
+	require.NoError(f.t, os.WriteFile(f.blockFile(logStream, last), data[:end], 0o600))
+	f.start()
+	f.stop()
+}
+
+func TestSalvage_LogWithoutPlaceholderEndsAtItsLastRecord(t *testing.T) {
+	ctx := t.Context()
+	f := newLogFixture(t, 3)
+	opts := SalvageOptions{Apply: true, Placeholders: map[string]string{"log-": ""}}
+	require.Empty(t, testkit.Must(f.Salvage(ctx, opts))(t))
+	f.flipInLog(logRecord(5))
+	require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
+	f.start()
+	f.stop()
+	f.loseLastTwoRecords()
+	require.Len(t, testkit.Must(f.Salvage(ctx, opts))(t), 1)
+	require.Empty(t, testkit.Must(f.Salvage(ctx, opts))(t))
+
+	f.start()
+	log := testkit.Must(f.js.Stream(ctx, logStream))(t)
+	state := log.CachedInfo().State
+	require.EqualValues(t, 3, state.FirstSeq)
+	require.EqualValues(t, logEnd-2, state.LastSeq)
+	require.Equal(t, 1, state.NumDeleted, "the gap stays")
+
+	require.NoError(t, log.Purge(ctx))
+	f.stop()
+	require.Empty(t, testkit.Must(f.Salvage(ctx, opts))(t), "an emptied log must not look new")
+}
+
 func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 	flip := func(sequences ...uint64) func(*fixture) {
 		return func(f *fixture) {
@@ -81,14 +116,7 @@ func TestSalvage_LeavesALogWithoutGaps(t *testing.T) {
 		"tombstone": {6, func(f *fixture) {
 			f.flipInLog(binary.LittleEndian.AppendUint64(nil, 2|tombstoneFlag))
 		}, nil},
-		"end that the server has lost": {1, func(f *fixture) {
-			last := slices.Max(testkit.Must(f.blocks(logStream))(f.t))
-			data := testkit.Must(os.ReadFile(f.blockFile(logStream, last)))(f.t)
-			end := bytes.Index(data, logRecord(logEnd-1))
-			require.NoError(f.t, os.WriteFile(f.blockFile(logStream, last), data[:end], 0o600))
-			f.start()
-			f.stop()
-		}, []uint64{logEnd - 1, logEnd}},
+		"end that the server has lost": {1, (*fixture).loseLastTwoRecords, []uint64{logEnd - 1, logEnd}},
 		"end cut off after a clean stop": {1, func(f *fixture) {
 			require.NoError(f.t, f.MarkClosed())
 			last := slices.Max(testkit.Must(f.blocks(logStream))(f.t))

@@ -248,6 +248,20 @@ func (l *Log) Extent(ctx context.Context) (first, missing uint64, _ error) {
 	return info.State.FirstSeq, uint64(info.State.NumDeleted), nil
 }
 
+// HasLostEnd reports whether the server has lost the last records of a log that is not empty, but not their numbers.
+// The next append would then leave a gap. It does not check a cluster, where Raft restores what one replica loses.
+func (l *Log) HasLostEnd(ctx context.Context) (bool, error) {
+	if l.js.Conn().ConnectedClusterName() != "" {
+		return false, nil
+	}
+	info, err := l.currentInfo(ctx)
+	if err != nil || info.State.NumDeleted == 0 {
+		return false, err
+	}
+	last, _, err := l.Last(ctx)
+	return last > 0 && last < info.State.LastSeq, err
+}
+
 func logRecord(m *jetstream.RawStreamMsg, err error) (uint64, []byte, error) {
 	switch {
 	case errors.Is(err, jetstream.ErrMsgNotFound):

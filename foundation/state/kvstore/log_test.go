@@ -71,7 +71,9 @@ func TestLog_AppendBehindALostEnd(t *testing.T) {
 	log := openLog(t, logs, "a")
 	require.NoError(t, log.Append(ctx, 0, []byte("one")))
 	require.NoError(t, log.Append(ctx, 1, []byte("lost")))
+	assert.False(t, testkit.Must(log.HasLostEnd(ctx))(t))
 	require.NoError(t, stream.DeleteMsg(ctx, 2))
+	assert.True(t, testkit.Must(log.HasLostEnd(ctx))(t))
 
 	err := replog.Commit(ctx, log, 1, []byte("three"), time.Minute)
 	assert.ErrorIs(t, err, replog.ErrUnknownOutcome, "the writer must not apply it as record 2")
@@ -79,6 +81,7 @@ func TestLog_AppendBehindALostEnd(t *testing.T) {
 	last, _, err := log.Last(ctx)
 	require.NoError(t, err)
 	assert.EqualValues(t, 3, last, "it is stored once")
+	assert.False(t, testkit.Must(log.HasLostEnd(ctx))(t), "the gap is no longer at the end")
 }
 
 func TestALogGetsReplicasAndOutlivesItsLeader(t *testing.T) {

@@ -119,3 +119,47 @@ func TestDamagedStore_SalvagedLogs(t *testing.T) {
 	awaitAllItems(t, n)
 	awaitDoctor(t, n, 0, "no faults found")
 }
+
+// After a crash nothing shows that a file is too short, and the server marks the missing records as deleted.
+func TestDamagedStore_TableLogWithoutItsEnd(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	n := cloud.Start(t, cloud.Options{Binary: binary})
+	fillLogs(t, n)
+	n.Stop()
+	require.NoError(t, os.Remove(filepath.Join(n.Dir, "nats/closed.json")))
+	truncated := 0
+	pattern := filepath.Join(n.Dir, "nats/jetstream/$G/streams/spinifex-log-dynamodb-*/msgs/*.blk")
+	for _, file := range testkit.Must(filepath.Glob(pattern))(t) {
+		data := testkit.Must(os.ReadFile(file))(t)
+		if bytes.Count(data, []byte(".records")) >= logRecords {
+			for range 3 {
+				data = data[:bytes.LastIndex(data, []byte(".records"))]
+			}
+			require.NoError(t, os.WriteFile(file, data, 0o600))
+			truncated++
+		}
+	}
+	require.Equal(t, 1, truncated)
+
+	n.Start()
+	n.WaitReady()
+	awaitDoctor(t, n, 1, "the log has lost its last records")
+	n.Stop()
+	r := n.Spinifex("bucket", "salvage", "--yes")
+	require.Equal(t, 0, r.Status, r.Stderr)
+	assert.Contains(t, r.Stdout, "3 of its records are missing")
+
+	n.Start()
+	n.WaitReady()
+	tables := dynamodb.New(n.Session())
+	for i := logRecords - 3; i < logRecords; i++ {
+		item := map[string]*dynamodb.AttributeValue{"k": {S: new(strconv.Itoa(i))}}
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			_, err := tables.PutItem(&dynamodb.PutItemInput{TableName: new("items"), Item: item})
+			return err == nil, fmt.Sprint(err)
+		})
+	}
+	awaitAllItems(t, n)
+	awaitDoctor(t, n, 0, "no faults found")
+}

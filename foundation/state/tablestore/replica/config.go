@@ -33,6 +33,8 @@ type Log interface {
 	News() <-chan struct{}
 	// Extent returns the number of the first record, and how many later ones the log has lost.
 	Extent(ctx context.Context) (first, missing uint64, _ error)
+	// HasLostEnd reports whether an append would leave a gap, because the last records have disappeared.
+	HasLostEnd(ctx context.Context) (bool, error)
 }
 
 // Blobs is the part of objectstore.Store that holds checkpoints and archive segments.

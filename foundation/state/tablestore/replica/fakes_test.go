@@ -119,6 +119,7 @@ type link struct {
 	// leaderFull refuses all appends. accepted then stores the first of them, as that leader's successor would.
 	leaderFull atomic.Bool
 	accepted   atomic.Pointer[func() error]
+	lostEnd    atomic.Bool
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -192,6 +193,8 @@ func (l *link) Extent(ctx context.Context) (first, missing uint64, err error) {
 	}
 	return first, missing, err
 }
+
+func (l *link) HasLostEnd(context.Context) (bool, error) { return l.lostEnd.Load(), nil }
 
 func (l *link) Trim(_ context.Context, before uint64) error {
 	if l.fails() {

@@ -140,6 +140,12 @@ func (v *view) admitAndApply(ctx context.Context, ops []byte, at position) error
 // fit, the term begins without it, so that reads work. That is safe because every append names the record before it.
 func (f *follower) fence(ctx context.Context) error {
 	r := f.replica
+	if err := checkEnd(ctx, r.config.Log); err != nil {
+		if errors.Is(err, errLostEnd) {
+			r.report(taskAppend, err)
+		}
+		return unavailable(err)
+	}
 	for trimmed := false; ; {
 		if err := f.verify(ctx); err != nil {
 			return err

@@ -9,6 +9,20 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
+var errLostEnd = errors.New("the log has lost its last records: " +
+	"restore a backup from before the loss, or give them up by stopping the node and running spinifex bucket salvage")
+
+// checkEnd fails if an append would leave a gap. No view could be rebuilt past that, and no salvage could close it.
+func checkEnd(ctx context.Context, log Log) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	lost, err := log.HasLostEnd(ctx)
+	if err == nil && lost {
+		return errLostEnd
+	}
+	return err
+}
+
 // lastInBlobs returns the last record that a rebuild does not read from the log.
 func (m *manifest) lastInBlobs() uint64 { return max(m.Archived, m.Checkpoint.Number) }
 
@@ -37,6 +51,11 @@ func readExtent(ctx context.Context, log Log) (first, missing uint64, _ error) {
 // CheckRecords returns an error that IsDamage matches if a log has lost a record that a rebuild needs. It needs no
 // sealing key, and only a few requests unless the log has a gap.
 func CheckRecords(ctx context.Context, log Log) error {
+	if err := checkEnd(ctx, log); errors.Is(err, errLostEnd) {
+		return fmt.Errorf("%w: %w", errDamagedLog, err)
+	} else if err != nil {
+		return err
+	}
 	// The manifest is read afterwards, so that it accounts for every trim that this shows.
 	first, missing, err := readExtent(ctx, log)
 	if err != nil {

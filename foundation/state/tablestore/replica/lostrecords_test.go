@@ -1,11 +1,31 @@
 package replica
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/foundation/state/tablestore"
 )
+
+func TestOwn_AppendsNothingBehindALostEnd(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		fill(t, n.start().own(), 0, 1)
+		n.stop()
+		n.start().link.lostEnd.Store(true)
+		require.NoError(t, n.replica.WaitReady(t.Context()))
+		records := len(n.store.clone().records)
+
+		err := n.replica.Own(t.Context(), func(context.Context, tablestore.DB) error { return nil })
+		require.ErrorIs(t, err, tablestore.ErrUnavailable)
+		require.ErrorContains(t, err, errLostEnd.Error())
+		require.Len(t, n.store.clone().records, records)
+		require.Contains(t, n.problems(), "salvage")
+		require.True(t, IsDamage(CheckRecords(t.Context(), n.link)), "a backup must list the loss")
+	})
+}
 
 func TestProbeLog_RepairsDroppedRecordPromptly(t *testing.T) {
 	for name, dropped := range map[string]int{"first": 0, "middle": 3} {

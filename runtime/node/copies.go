@@ -7,11 +7,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/mulgadc/spinifex/foundation/rafttimers"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 const (
 	// metaGroup is the Raft group that assigns the streams to servers.
-	metaGroup = "_meta_"
+	metaGroup = storecheck.StreamList
 	// inFlight is how many committed entries of a busy stream may be waiting to be applied.
 	inFlight = 100
 )

@@ -61,7 +61,9 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			switch {
 			case store.Replaceable(r, others):
 				log.Warn("this node's copy of a stream is damaged; rebuilding it from the other nodes")
-				r.SourceTerm = others.SourceTerm()
+				if r.Stream != storecheck.StreamList { // its source cannot pass on damage
+					r.SourceTerm = others.SourceTerm()
+				}
 				err = store.MoveAside(r)
 			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
@@ -100,6 +102,8 @@ func remedy(r storecheck.Report, others storecheck.Copies) string {
 		return "start or replace the unreachable nodes, and check the connections to their cluster.listen"
 	case others.Count(storecheck.CopyUnchecked) > 0:
 		return "upgrade the unchecked nodes, so that they can verify their copies"
+	case r.Stream == storecheck.StreamList:
+		return "if this persists, restore a backup, or run spinifex cluster recover on the node that stopped last"
 	case r.InRaftLog:
 		return "if this persists, restore a backup, or keep this node's records with spinifex cluster recover; " +
 			"salvaging the other nodes instead gives up the records that only this one has"

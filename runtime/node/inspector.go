@@ -26,7 +26,7 @@ func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy
 	before := i.running()
 	found, err := i.store.Inspect(ctx, stream)
 	inPlace := found.Condition == storecheck.CopyIntact || found.Damage != "" || found.Unconfirmed
-	if err != nil || !inPlace {
+	if err != nil || !inPlace || stream == storecheck.StreamList {
 		return found, err
 	}
 	srv := i.running()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -64,10 +65,17 @@ func OpenReplayed(
 		return nil, Replay{}, fmt.Errorf("copy the Raft logs: %w", err)
 	}
 	applied, assigned, err := replayLogs(ctx, cluster, scratch, patience)
-	if err != nil {
+	// A damaged list of streams may lack streams, have deleted ones, or keep the server from starting.
+	listDamaged := slices.Contains(damaged, storecheck.StreamList)
+	if err != nil && (!listDamaged || ctx.Err() != nil) {
 		return nil, Replay{}, fmt.Errorf("apply the Raft logs: %w", err)
 	}
 	var result Replay
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if listDamaged && !slices.Contains(assigned, name) {
+			result.Incomplete = append(result.Incomplete, name)
+		}
+	}
 	streams := filepath.Join("jetstream", server.DEFAULT_GLOBAL_ACCOUNT, "streams")
 	for _, name := range assigned {
 		last, isApplied := applied[name]
@@ -84,7 +92,7 @@ func OpenReplayed(
 			if slices.Contains(damaged, name) {
 				result.Incomplete = append(result.Incomplete, name)
 			}
-		case hasFiles:
+		case hasFiles || listDamaged:
 			result.Incomplete = append(result.Incomplete, name)
 		default:
 			result.Absent = append(result.Absent, name)

@@ -74,4 +74,11 @@ func TestOpenReplayed_AppliesTheRaftLog(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, []string{"s"}, result.Incomplete, "although the stream is longer than in the node's own files")
 	assert.EqualValues(t, 2, lastSequence(replayed))
+
+	snapshots := data.Path("nats", "cluster", "jetstream", "$SYS", "_js_", metaGroup, "snapshots")
+	require.NoError(t, os.WriteFile(filepath.Join(snapshots, "snap.1000.1000"), []byte("damaged"), 0o600))
+	replayed, result, err = OpenReplayed(t.Context(), data, member, t.TempDir(), time.Minute, log)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"s"}, result.Incomplete, "no log can be applied without the list of streams")
+	assert.EqualValues(t, 1, lastSequence(replayed))
 }

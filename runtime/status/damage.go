@@ -45,6 +45,9 @@ func (s *ClusterStatus) damageFindings() []finding.Finding {
 		for _, r := range n.Damage {
 			f := finding.Finding{Fault: true, Remedy: finding.RemedyAudit}
 			subject := fmt.Sprintf("the copy of %s on %s", r.Stream, n.Node)
+			if r.Stream == storecheck.StreamList {
+				subject = "the list of streams on " + n.Node
+			}
 			switch r.State {
 			case storecheck.Repaired:
 				f.Fault = false

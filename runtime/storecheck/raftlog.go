@@ -1,12 +1,23 @@
 package storecheck
 
 import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/minio/highwayhash"
 )
+
+// snapshotName has the term and the index of the last entry in a snapshot.
+const snapshotName = "snap.%d.%d"
 
 func (s Store) groupsDir() string { return filepath.Join(s.Dir, "jetstream", systemAccount, "_js_") }
 
@@ -26,46 +37,134 @@ func (s Store) groupsByStream() (map[string][]string, error) {
 }
 
 // StreamsWithDamagedRaftLogs returns the sorted names of the streams whose Raft logs the server cannot replay whole.
+// StreamList can be one of them.
 func (s Store) StreamsWithDamagedRaftLogs() (streams []string, _ error) {
 	byStream, err := s.groupsByStream()
 	if err != nil {
 		return nil, err
 	}
+	byStream[StreamList] = []string{StreamList}
 	for _, stream := range slices.Sorted(maps.Keys(byStream)) {
-		faults, err := s.scanRaftLogs(byStream[stream])
+		found, err := s.scanRaftLogs(byStream[stream])
 		if err != nil {
 			return nil, err
 		}
-		if len(faults) > 0 {
+		if len(found.raftFaults) > 0 {
 			streams = append(streams, stream)
 		}
 	}
 	return streams, nil
 }
 
-// scanRaftLogs describes the damage in the logs of Raft groups. The server truncates a log at a damaged entry, and
-// after a crash the stream too. It then still votes, so it could elect a node that lacks writes which it had confirmed.
-func (s Store) scanRaftLogs(groups []string) (faults []string, _ error) {
+// scanRaftLogs verifies the logs and snapshots of Raft groups. The server truncates a log at a damaged entry, and after
+// a crash the stream too. It then still votes, so it could elect a node that lacks writes which it had confirmed. It
+// does not start a group whose snapshot is damaged.
+//
+// The last sequence of the result is the highest index that the groups are known to have had.
+func (s Store) scanRaftLogs(groups []string) (found scan, _ error) {
 	for _, group := range groups {
-		dir := filepath.Join(s.groupsDir(), group, "msgs")
-		indexes, err := blocksIn(dir)
-		if err != nil {
-			return nil, err
-		}
-		for _, index := range indexes {
-			// Each entry is synced before it is confirmed, and before the next is written. Tombstones share a sync.
-			interrupted := func(b *block, bad span) bool {
-				return bad.torn && index == indexes[len(indexes)-1] && bad.nextStored.IsZero()
-			}
-			name := strconv.Itoa(index) + ".blk"
-			_, found, err := scanFile(filepath.Join(dir, name), group, index, interrupted)
-			if err != nil {
-				return nil, err
-			}
-			if len(found) > 0 { // their descriptions could quote an entry, which has no subject
-				faults = append(faults, fmt.Sprintf("%s of the Raft log %s has damaged entries", name, group))
-			}
+		if err := errors.Join(s.scanEntries(group, &found), s.scanSnapshot(group, &found)); err != nil {
+			return scan{}, err
 		}
 	}
-	return faults, nil
+	return found, nil
+}
+
+func (s Store) scanEntries(group string, found *scan) error {
+	dir := filepath.Join(s.groupsDir(), group, "msgs")
+	indexes, err := blocksIn(dir)
+	if err != nil {
+		return err
+	}
+	for _, index := range indexes {
+		last := index == indexes[len(indexes)-1]
+		atEnd := func(bad span) bool { return last && bad.nextStored.IsZero() }
+		// Each entry is synced before it is confirmed, and before the next is written. Tombstones share a sync.
+		interrupted := func(_ *block, bad span) bool { return bad.torn && atEnd(bad) }
+		name := strconv.Itoa(index) + ".blk"
+		b, faults, err := scanFile(filepath.Join(dir, name), group, index, interrupted)
+		if err != nil {
+			return err
+		}
+		found.lastSeq = max(found.lastSeq, b.lastSeq)
+		if len(faults) == 0 {
+			continue
+		}
+		// The descriptions of the faults could quote an entry, which has no subject.
+		fault := fmt.Sprintf("%s of the Raft log %s has damaged entries", name, group)
+		found.raftFaults = append(found.raftFaults, fault)
+		unreadable := len(b.data) == 0
+		if last && unreadable || slices.ContainsFunc(b.bad, atEnd) {
+			found.openEnded = true
+		}
+	}
+	return nil
+}
+
+// scanSnapshot verifies the snapshot that the server would load. The server replaces snapshots atomically.
+func (s Store) scanSnapshot(group string, found *scan) error {
+	dir := filepath.Join(s.groupsDir(), group, "snapshots")
+	name, index, err := latestSnapshot(dir)
+	if name == "" {
+		return err
+	}
+	found.lastSeq = max(found.lastSeq, index)
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // a running server has written a later one
+	case err != nil && !isUnreadable(err):
+		return err
+	case err != nil || !snapshotIntact(group, data):
+		found.raftFaults = append(found.raftFaults, fmt.Sprintf("%s of the Raft log %s is damaged", name, group))
+	}
+	return nil
+}
+
+// latestSnapshot returns an empty name if there is none.
+func latestSnapshot(dir string) (name string, index uint64, _ error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", 0, nil
+	}
+	if err != nil {
+		return "", 0, err
+	}
+	var term uint64
+	for _, entry := range entries {
+		var t, i uint64
+		_, err := fmt.Sscanf(entry.Name(), snapshotName, &t, &i)
+		complete := err == nil && entry.Name() == fmt.Sprintf(snapshotName, t, i)
+		if complete && cmp.Or(cmp.Compare(t, term), cmp.Compare(i, index)) > 0 {
+			name, term, index = entry.Name(), t, i
+		}
+	}
+	return name, index, nil
+}
+
+func snapshotIntact(group string, data []byte) bool {
+	end := len(data) - checksumSize
+	if end <= 0 {
+		return false
+	}
+	key := sha256.Sum256([]byte(group))
+	digest, _ := highwayhash.New64(key[:]) // fails only for a key of another size
+	digest.Write(data[:end])
+	return bytes.Equal(digest.Sum(nil), data[end:])
+}
+
+// moveRaftLog moves the entries and snapshots of a group into a directory. The term and the vote stay, or the server
+// could vote twice in one term.
+func (s Store) moveRaftLog(group, target string) error {
+	dir := filepath.Join(s.groupsDir(), group)
+	// The snapshot goes first: after a crash it would pass for a whole log, but the server discards entries without it.
+	for _, part := range []string{"snapshots", "msgs"} {
+		err := os.Rename(filepath.Join(dir, part), filepath.Join(target, group+"-"+part))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := syncPath(dir); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
@@ -70,6 +69,9 @@ func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
 	if len(aside) > 0 {
 		unconfirmed := slices.ContainsFunc(aside, func(r Report) bool { return r.SourceTerm != 0 })
 		return Copy{Condition: CopyDamaged, Unconfirmed: unconfirmed}, nil
+	}
+	if stream == StreamList {
+		return s.inspectStreamList()
 	}
 	if !slices.Contains(streams, stream) {
 		return Copy{Condition: CopyAbsent}, nil
@@ -189,6 +191,8 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 	upToDate := func(c Copy) bool { return c.Condition == CopyIntact && c.LastSeq >= r.LastSeq }
 	replicas := readConfig(r.Path).Replicas
 	switch {
+	case r.Stream == StreamList:
+		return streamListReplaceable(r, others)
 	case others.damagedMayLead():
 		return false
 	case slices.ContainsFunc(others, upToDate):
@@ -203,6 +207,9 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 // MoveAside takes a damaged replica and its Raft log out of the store, so that the server fetches the stream from the
 // other nodes. The server must not be running. After a crash it can be called again.
 func (s Store) MoveAside(r Report) error {
+	if r.Stream == StreamList {
+		return s.moveStreamListAside(r)
+	}
 	if err := writeReport(r); err != nil {
 		return err
 	}
@@ -211,15 +218,7 @@ func (s Store) MoveAside(r Report) error {
 		return err
 	}
 	for _, group := range groups[r.Stream] {
-		dir := filepath.Join(s.groupsDir(), group)
-		// The term and the vote stay, or the server could vote twice in one term.
-		for _, part := range []string{"snapshots", "msgs"} {
-			err := os.Rename(filepath.Join(dir, part), filepath.Join(r.Path, group+"-"+part))
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-		if err := syncPath(dir); err != nil {
+		if err := s.moveRaftLog(group, r.Path); err != nil {
 			return err
 		}
 	}

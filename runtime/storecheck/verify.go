@@ -23,6 +23,8 @@ type scan struct {
 	// raftFaults are those of the stream's Raft log.
 	raftFaults []string
 	lastSeq    uint64
+	// openEnded says that a Raft log ends in damaged entries, whose number is unknown.
+	openEnded bool
 }
 
 // Verify reads every stream of a server that is not running, and returns the copies that are Damaged or Salvaged. It
@@ -33,13 +35,21 @@ func (s Store) Verify(ctx context.Context) ([]Report, error) {
 }
 
 // VerifyWithRaftLogs is Verify for a server that is to rejoin its cluster, where a copy is also damaged if its Raft log
-// is. It also returns the last sequence of each stream.
+// is, and StreamList is verified too. It also returns the last sequence of each stream.
 func (s Store) VerifyWithRaftLogs(ctx context.Context) (reports []Report, lastSeqs map[string]uint64, _ error) {
 	groups, err := s.groupsByStream()
 	if err != nil {
 		return nil, nil, fmt.Errorf("verify the Raft logs: %w", err)
 	}
-	return s.verify(ctx, groups)
+	list, err := s.scanStreamList()
+	if err != nil {
+		return nil, nil, fmt.Errorf("verify the list of streams: %w", err)
+	}
+	reports, lastSeqs, err = s.verify(ctx, groups)
+	if r := s.streamListReport(list); r != nil && err == nil {
+		reports = append(reports, *r)
+	}
+	return reports, lastSeqs, err
 }
 
 func (s Store) verify(
@@ -65,17 +75,25 @@ func (s Store) verify(
 
 // reportOf combines a scan with the damage that was recorded earlier. It returns nil for an intact copy.
 func (s Store) reportOf(stream string, found scan) *Report {
+	if r := newReport(stream, s.streamDir(stream), found); r != nil {
+		return r
+	}
 	recorded := s.streamReport(stream)
+	if recorded != nil {
+		recorded.LastSeq = max(recorded.LastSeq, found.lastSeq)
+	}
+	return recorded
+}
+
+// newReport returns nil if the scan has found no damage.
+func newReport(stream, dir string, found scan) *Report {
 	faults := slices.Concat(found.raftFaults, found.faults)
 	if len(faults) == 0 {
-		if recorded != nil {
-			recorded.LastSeq = max(recorded.LastSeq, found.lastSeq)
-		}
-		return recorded
+		return nil
 	}
 	r := &Report{
 		Stream: stream, State: Damaged, Detail: faults[0], Found: time.Now().UTC(), LastSeq: found.lastSeq,
-		Path: s.streamDir(stream), InRaftLog: len(found.raftFaults) > 0,
+		Path: dir, InRaftLog: len(found.raftFaults) > 0,
 	}
 	if more := len(faults) - 1; more > 0 {
 		r.Detail += fmt.Sprintf(", and there are %d more errors", more)
@@ -113,7 +131,8 @@ func (s Store) scanStream(ctx context.Context, stream string, groups []string) (
 		found.faults = append(found.faults, faults...)
 		found.lastSeq = max(found.lastSeq, b.lastSeq)
 	}
-	found.raftFaults, err = s.scanRaftLogs(groups)
+	logs, err := s.scanRaftLogs(groups)
+	found.raftFaults = logs.raftFaults
 	return found, err
 }
 
@@ -154,7 +173,7 @@ func scanFile(file, owner string, index int, tolerated func(*block, span) bool) 
 		data, err := os.ReadFile(file)
 		faults = nil
 		switch {
-		case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EBADMSG), errors.Is(err, syscall.EUCLEAN):
+		case isUnreadable(err):
 			data = nil
 			faults = []string{err.Error()}
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -171,4 +190,9 @@ func scanFile(file, owner string, index int, tolerated func(*block, span) bool) 
 		}
 	}
 	return b, faults, nil
+}
+
+// isUnreadable reports whether the disk or the file system has found a file damaged.
+func isUnreadable(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.EUCLEAN)
 }

@@ -78,7 +78,7 @@ func crashWithDamagedRaftLog(t *testing.T) (damaged, intact, behind *cloud.Node)
 		awaitCopy(t, intact, lateParameter)
 		damaged.Kill()
 		intact.Kill()
-		if damageRaftLog(t, damaged) {
+		if damageEntries(t, parametersGroup(t, damaged), parameterValue(lateParameter)) {
 			return true, ""
 		}
 		damaged.Start()
@@ -90,20 +90,27 @@ func crashWithDamagedRaftLog(t *testing.T) (damaged, intact, behind *cloud.Node)
 	return damaged, intact, behind
 }
 
-// damageRaftLog changes the entries for lateParameter on a stopped node, and reports whether there were any.
-func damageRaftLog(t *testing.T, n *cloud.Node) (found bool) {
+// parametersGroup returns the directory of the Raft group that has the parameters.
+func parametersGroup(t *testing.T, n *cloud.Node) string {
 	t.Helper()
-	value := []byte(parameterValue(lateParameter))
-	for _, group := range testkit.Must(filepath.Glob(filepath.Join(n.Dir, "nats/cluster/jetstream/$SYS/_js_/S-*")))(t) {
+	for _, group := range testkit.Must(filepath.Glob(filepath.Join(n.Dir, raftGroups, "S-*")))(t) {
 		labels, _ := os.ReadFile(filepath.Join(group, "meta.inf")) // the server may have been creating the group
-		if !bytes.Contains(labels, []byte(`"KV_spinifex-ssm"`)) {
-			continue
+		if bytes.Contains(labels, []byte(`"KV_spinifex-ssm"`)) {
+			return group
 		}
-		for _, file := range testkit.Must(filepath.Glob(filepath.Join(group, "msgs/*.blk")))(t) {
-			data := testkit.Must(os.ReadFile(file))(t)
-			found = found || bytes.Contains(data, value)
-			require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(data, value, bytes.ToUpper(value)), 0o600))
-		}
+	}
+	require.FailNow(t, "no Raft group has the parameters")
+	return ""
+}
+
+// damageEntries changes the entries with a text in a stopped Raft group's log, and reports whether there were any.
+func damageEntries(t *testing.T, group, text string) (found bool) {
+	t.Helper()
+	value := []byte(text)
+	for _, file := range testkit.Must(filepath.Glob(filepath.Join(group, "msgs/*.blk")))(t) {
+		data := testkit.Must(os.ReadFile(file))(t)
+		found = found || bytes.Contains(data, value)
+		require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(data, value, bytes.ToUpper(value)), 0o600))
 	}
 	return found
 }

@@ -53,6 +53,9 @@ func (s *Server) Copies(ctx context.Context, stream string) storecheck.Copies {
 			} else if err != nil {
 				copies[i] = storecheck.Copy{Condition: storecheck.CopyUnreachable}
 			}
+			if stream == storecheck.StreamList && copies[i].Condition == storecheck.CopyAbsent {
+				copies[i].Condition = storecheck.CopyUnchecked // 0.3 has looked for a stream of that name
+			}
 			copies[i].Node = m.Name
 		})
 	}

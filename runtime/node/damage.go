@@ -103,7 +103,8 @@ func remedy(r storecheck.Report, others storecheck.Copies) string {
 	case others.Count(storecheck.CopyUnchecked) > 0:
 		return "upgrade the unchecked nodes, so that they can verify their copies"
 	case r.Stream == storecheck.StreamList:
-		return "if this persists, restore a backup, or run spinifex cluster recover on the node that stopped last"
+		return "if this persists for two minutes, restore a backup, " +
+			"or run spinifex cluster recover on the node that stopped last"
 	case r.InRaftLog:
 		return "if this persists, restore a backup, or keep this node's records with spinifex cluster recover; " +
 			"salvaging the other nodes instead gives up the records that only this one has"

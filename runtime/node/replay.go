@@ -70,6 +70,9 @@ func OpenReplayed(
 	if err != nil && (!listDamaged || ctx.Err() != nil) {
 		return nil, Replay{}, fmt.Errorf("apply the Raft logs: %w", err)
 	}
+	if err != nil {
+		log.Warn("the list of streams is damaged, and no Raft log could be applied", "error", err)
+	}
 	var result Replay
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if listDamaged && !slices.Contains(assigned, name) {

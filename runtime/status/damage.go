@@ -47,6 +47,7 @@ func (s *ClusterStatus) damageFindings() []finding.Finding {
 			subject := fmt.Sprintf("the copy of %s on %s", r.Stream, n.Node)
 			if r.Stream == storecheck.StreamList {
 				subject = "the list of streams on " + n.Node
+				f.Remedy = "start all nodes"
 			}
 			switch r.State {
 			case storecheck.Repaired:

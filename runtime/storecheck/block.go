@@ -54,6 +54,8 @@ type block struct {
 	lastSeq uint64
 	// lastStored is the time of the last message.
 	lastStored time.Time
+	// lastMessage is the record of that message. It is nil if there is none.
+	lastMessage []byte
 }
 
 func parseBlock(stream string, index int, data []byte) *block {
@@ -81,6 +83,7 @@ func (b *block) noteRecord(at int) {
 	if sequence&sequenceFlags != 0 {
 		return // a tombstone has the time of the message that it deletes
 	}
+	b.lastMessage = b.data[at : at+b.claimedLength(at)]
 	b.lastStored = time.Unix(0, int64(binary.LittleEndian.Uint64(b.data[at+12:])))
 	for i := len(b.bad) - 1; i >= 0 && b.bad[i].nextStored.IsZero(); i-- {
 		b.bad[i].nextStored = b.lastStored

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +20,35 @@ import (
 
 // snapshotName has the term and the index of the last entry in a snapshot.
 const snapshotName = "snap.%d.%d"
+
+// position identifies an entry of a Raft log.
+type position struct{ term, index uint64 }
+
+// unknownEnd stands for the last entry of a log that ends in damage. No other log can prove that it has that entry.
+var unknownEnd = position{term: math.MaxUint64}
+
+// before orders logs by their last entries. The later log has everything that the earlier one has committed.
+func (p position) before(q position) bool {
+	return cmp.Or(cmp.Compare(p.term, q.term), cmp.Compare(p.index, q.index)) < 0
+}
+
+func (f *scan) noteEntry(p position) {
+	if f.lastEntry.before(p) {
+		f.lastEntry = p
+	}
+}
+
+// lastEntry returns the position of a block's last entry. Its value starts with the leader's ID and the term.
+func (b *block) lastEntry() position {
+	const termOffset = prefixSize + 8
+	if len(b.lastMessage) < termOffset+8 {
+		return position{}
+	}
+	return position{
+		term:  binary.LittleEndian.Uint64(b.lastMessage[termOffset:]),
+		index: binary.LittleEndian.Uint64(b.lastMessage[4:]),
+	}
+}
 
 func (s Store) groupsDir() string { return filepath.Join(s.Dir, "jetstream", systemAccount, "_js_") }
 
@@ -37,9 +68,13 @@ func (s Store) groupsByStream() (map[string][]string, error) {
 }
 
 // StreamsWithDamagedRaftLogs returns the sorted names of the streams whose Raft logs the server cannot replay whole.
-// StreamList can be one of them.
+// StreamList can be one of them, also while it is being fetched again.
 func (s Store) StreamsWithDamagedRaftLogs() (streams []string, _ error) {
 	byStream, err := s.groupsByStream()
+	if err != nil {
+		return nil, err
+	}
+	aside, err := s.asideReports()
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +84,7 @@ func (s Store) StreamsWithDamagedRaftLogs() (streams []string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(found.raftFaults) > 0 {
+		if len(found.raftFaults) > 0 || stream == StreamList && slices.ContainsFunc(aside, isListBeingRebuilt) {
 			streams = append(streams, stream)
 		}
 	}
@@ -59,8 +94,6 @@ func (s Store) StreamsWithDamagedRaftLogs() (streams []string, _ error) {
 // scanRaftLogs verifies the logs and snapshots of Raft groups. The server truncates a log at a damaged entry, and after
 // a crash the stream too. It then still votes, so it could elect a node that lacks writes which it had confirmed. It
 // does not start a group whose snapshot is damaged.
-//
-// The last sequence of the result is the highest index that the groups are known to have had.
 func (s Store) scanRaftLogs(groups []string) (found scan, _ error) {
 	for _, group := range groups {
 		if err := errors.Join(s.scanEntries(group, &found), s.scanSnapshot(group, &found)); err != nil {
@@ -86,7 +119,7 @@ func (s Store) scanEntries(group string, found *scan) error {
 		if err != nil {
 			return err
 		}
-		found.lastSeq = max(found.lastSeq, b.lastSeq)
+		found.noteEntry(b.lastEntry())
 		if len(faults) == 0 {
 			continue
 		}
@@ -95,7 +128,7 @@ func (s Store) scanEntries(group string, found *scan) error {
 		found.raftFaults = append(found.raftFaults, fault)
 		unreadable := len(b.data) == 0
 		if last && unreadable || slices.ContainsFunc(b.bad, atEnd) {
-			found.openEnded = true
+			found.noteEntry(unknownEnd)
 		}
 	}
 	return nil
@@ -104,11 +137,11 @@ func (s Store) scanEntries(group string, found *scan) error {
 // scanSnapshot verifies the snapshot that the server would load. The server replaces snapshots atomically.
 func (s Store) scanSnapshot(group string, found *scan) error {
 	dir := filepath.Join(s.groupsDir(), group, "snapshots")
-	name, index, err := latestSnapshot(dir)
+	name, last, err := latestSnapshot(dir)
 	if name == "" {
 		return err
 	}
-	found.lastSeq = max(found.lastSeq, index)
+	found.noteEntry(last)
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // a running server has written a later one
@@ -121,24 +154,23 @@ func (s Store) scanSnapshot(group string, found *scan) error {
 }
 
 // latestSnapshot returns an empty name if there is none.
-func latestSnapshot(dir string) (name string, index uint64, _ error) {
+func latestSnapshot(dir string) (name string, last position, _ error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", 0, nil
+		return "", last, nil
 	}
 	if err != nil {
-		return "", 0, err
+		return "", last, err
 	}
-	var term uint64
 	for _, entry := range entries {
-		var t, i uint64
-		_, err := fmt.Sscanf(entry.Name(), snapshotName, &t, &i)
-		complete := err == nil && entry.Name() == fmt.Sprintf(snapshotName, t, i)
-		if complete && cmp.Or(cmp.Compare(t, term), cmp.Compare(i, index)) > 0 {
-			name, term, index = entry.Name(), t, i
+		var p position
+		_, err := fmt.Sscanf(entry.Name(), snapshotName, &p.term, &p.index)
+		complete := err == nil && entry.Name() == fmt.Sprintf(snapshotName, p.term, p.index)
+		if complete && last.before(p) {
+			name, last = entry.Name(), p
 		}
 	}
-	return name, index, nil
+	return name, last, nil
 }
 
 func snapshotIntact(group string, data []byte) bool {

@@ -59,6 +59,8 @@ func TestRaftLog_DamageMakesTheCopyDamaged(t *testing.T) {
 	index := testkit.Must(strconv.Atoi(strings.TrimSuffix(filepath.Base(file), ".blk")))(t)
 	b := parseBlock(filepath.Base(group), index, log)
 	whole := b.withoutBadSpans() // the server may have been writing
+	assert.Equal(t, b.lastSeq, b.lastEntry().index)
+	assert.InDelta(t, 50, b.lastEntry().term, 49, "the term of an early election")
 	unwritten := make([]byte, 2*sectorSize)
 	tombstone := (&logRewriter{previous: tombstoneFlag}).fill(b, nil, 1|tombstoneFlag, 1)
 

@@ -23,6 +23,10 @@ const (
 	CopyDamaged Condition = "damaged"
 	// CopyAbsent is the answer of a node that does not have the stream.
 	CopyAbsent Condition = "absent"
+	// CopyEmpty is the answer of a node whose StreamList has no entries.
+	CopyEmpty Condition = "empty"
+	// CopyForming is an intact StreamList that still has the entries with which the cluster copied its first streams.
+	CopyForming Condition = "forming"
 	// CopyUnchecked stands for a node of an earlier release, which cannot verify its copy and never discards it.
 	CopyUnchecked Condition = "unchecked"
 	// CopyUnreachable stands for a node that did not answer.
@@ -47,7 +51,7 @@ type Copy struct {
 	Condition Condition `json:"condition"`
 	LastSeq   uint64    `json:"last_seq,omitzero"`
 	Role      Role      `json:"role,omitzero"`
-	// Term is the Raft term of a leader or follower.
+	// Term is the Raft term of a leader or follower. For StreamList it is that of the entry LastSeq.
 	Term uint64 `json:"term,omitzero"`
 	// Unconfirmed is true for a copy that is being rebuilt with a Report.SourceTerm.
 	Unconfirmed bool `json:"unconfirmed,omitzero"`

@@ -159,6 +159,7 @@ func (s Store) CheckComplete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	aside = slices.DeleteFunc(aside, isListBeingRebuilt) // the streams have their records without it
 	var errs []error
 	for _, r := range slices.Concat(reports, aside) {
 		switch r.State {

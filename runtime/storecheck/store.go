@@ -54,6 +54,8 @@ type Report struct {
 	Path string `json:"path"`
 	// InRaftLog says that the stream's Raft log is damaged, which a salvage does not repair.
 	InRaftLog bool `json:"-"`
+	// lastEntry is set for StreamList.
+	lastEntry position
 }
 
 // Store is the store directory of a NATS server.

@@ -1,8 +1,8 @@
 package storecheck
 
 import (
+	"encoding/binary"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,7 +31,7 @@ func stoppedMember(t *testing.T) Store {
 func TestStreamList_DamagedSnapshot(t *testing.T) {
 	store := stoppedMember(t)
 	dir := filepath.Join(store.groupsDir(), StreamList)
-	name, index, err := latestSnapshot(filepath.Join(dir, "snapshots"))
+	name, last, err := latestSnapshot(filepath.Join(dir, "snapshots"))
 	require.NoError(t, err)
 	require.NotEmpty(t, name)
 	file := filepath.Join(dir, "snapshots", name)
@@ -49,7 +49,9 @@ func TestStreamList_DamagedSnapshot(t *testing.T) {
 	}
 	assert.Empty(t, verify(whole))
 	assert.Equal(t, CopyIntact, inspect().Condition)
-	assert.GreaterOrEqual(t, inspect().LastSeq, index)
+	assert.GreaterOrEqual(t, inspect().LastSeq, last.index)
+	assert.GreaterOrEqual(t, inspect().Term, last.term)
+	assert.Less(t, inspect().Term, uint64(1000))
 
 	flipped := slices.Clone(whole)
 	flipped[len(flipped)/2] ^= 1
@@ -58,7 +60,7 @@ func TestStreamList_DamagedSnapshot(t *testing.T) {
 		reports = verify(content)
 		require.Len(t, reports, 1)
 		assert.Equal(t, StreamList, reports[0].Stream)
-		assert.GreaterOrEqual(t, reports[0].LastSeq, index)
+		assert.False(t, reports[0].lastEntry.before(last))
 		assert.Equal(t, CopyDamaged, inspect().Condition)
 		assert.Equal(t, []string{StreamList}, testkit.Must(store.StreamsWithDamagedRaftLogs())(t))
 	}
@@ -72,8 +74,10 @@ func TestStreamList_DamagedSnapshot(t *testing.T) {
 	assert.FileExists(t, filepath.Join(dir, "tav.idx"), "the term and the vote stay")
 	assert.DirExists(t, store.streamDir("s"))
 	assert.Equal(t, CopyDamaged, inspect().Condition)
+	assert.Equal(t, []string{StreamList}, testkit.Must(store.StreamsWithDamagedRaftLogs())(t))
+	assert.NoError(t, store.CheckComplete(t.Context()), "a backup can still read the streams")
 	require.NoError(t, store.FinishRebuild(aside[0]))
-	assert.Equal(t, CopyAbsent, inspect().Condition, "an empty list cannot replace another")
+	assert.Equal(t, CopyEmpty, inspect().Condition, "an empty list cannot replace another")
 }
 
 func TestStreamList_DamagedEntries(t *testing.T) {
@@ -81,27 +85,45 @@ func TestStreamList_DamagedEntries(t *testing.T) {
 	dir := filepath.Join(store.groupsDir(), StreamList, "msgs")
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	b := parseBlock(StreamList, 1, nil)
-	first := (&logRewriter{previous: 0}).fill(b, nil, 1, 1)
-	both := slices.Concat(first, (&logRewriter{previous: 1}).fill(b, nil, 2, 2))
-	lastSeqWithFlipAt := func(offset int) uint64 {
+	const term = 7
+	entries := &logRewriter{placeholder: string(binary.LittleEndian.AppendUint64([]byte("leaderID"), term))}
+	first := entries.fill(b, nil, 1, 1)
+	both := slices.Concat(first, entries.fill(b, nil, 2, 2))
+	lastEntryWithFlipAt := func(offset int) position {
 		content := slices.Clone(both)
 		content[offset] ^= 1
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "1.blk"), content, 0o600))
 		reports, _, err := store.VerifyWithRaftLogs(t.Context())
 		require.NoError(t, err)
 		require.Len(t, reports, 1)
-		return reports[0].LastSeq
+		return reports[0].lastEntry
 	}
-	assert.EqualValues(t, 2, lastSeqWithFlipAt(len(first)-1))
-	assert.EqualValues(t, uint64(math.MaxUint64), lastSeqWithFlipAt(len(both)-1), "its last entry is unknown")
+	assert.Equal(t, position{term, 2}, lastEntryWithFlipAt(len(first)-1))
+	assert.Equal(t, unknownEnd, lastEntryWithFlipAt(len(both)-1))
+}
+
+func TestStreamList_FormingUntilASnapshotHasTheRestores(t *testing.T) {
+	store := Store{Dir: t.TempDir(), Clustered: true}
+	dir := filepath.Join(store.groupsDir(), StreamList)
+	for _, part := range []string{"msgs", "snapshots"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, part), 0o700))
+	}
+	entries := (&logRewriter{placeholder: `{"restore_state":{}}`}).fill(parseBlock(StreamList, 1, nil), nil, 2, 1)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "msgs", "1.blk"), entries, 0o600))
+	assert.Equal(t, CopyForming, testkit.Must(store.Inspect(t.Context(), StreamList))(t).Condition)
+	for index, want := range []bool{true, false} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "snapshots", fmt.Sprint("snap.1.", index+1)), nil, 0o600))
+		assert.Equal(t, want, testkit.Must(store.listHasRestores())(t))
+	}
 }
 
 func TestStreamList_Replaceable(t *testing.T) {
-	current := Copy{Condition: CopyIntact, LastSeq: 5}
-	behind := Copy{Condition: CopyIntact, LastSeq: 4}
-	damaged := Copy{Condition: CopyDamaged, LastSeq: 9}
+	current := Copy{Condition: CopyIntact, Term: 2, LastSeq: 5}
+	behind := Copy{Condition: CopyIntact, Term: 2, LastSeq: 4}
+	deposed := Copy{Condition: CopyIntact, Term: 1, LastSeq: 9}
+	damaged := Copy{Condition: CopyDamaged}
 	down := Copy{Condition: CopyUnreachable}
-	absent := Copy{Condition: CopyAbsent}
+	empty := Copy{Condition: CopyEmpty}
 	for _, c := range []struct {
 		others Copies
 		want   bool
@@ -111,14 +133,16 @@ func TestStreamList_Replaceable(t *testing.T) {
 		{Copies{behind, behind}, true},
 		{Copies{behind, {Condition: CopyUnchecked}}, true},
 		{Copies{current, damaged}, true},
-		{Copies{behind, down}, false},
+		{Copies{current, down}, false},
+		{Copies{current, {Condition: CopyForming}}, false},
+		{Copies{deposed, damaged}, false},
 		{Copies{behind, damaged}, false},
-		{Copies{behind, absent}, false},
-		{Copies{absent, absent}, false},
+		{Copies{behind, empty}, false},
+		{Copies{empty, empty}, false},
 		{Copies{behind, behind, down, down}, false},
 		{Copies{behind, behind, behind, down}, true},
 	} {
-		got := Store{}.Replaceable(Report{Stream: StreamList, LastSeq: 5}, c.others)
+		got := Store{}.Replaceable(Report{Stream: StreamList, lastEntry: position{2, 5}}, c.others)
 		assert.Equal(t, c.want, got, fmt.Sprint([]Copy(c.others)))
 	}
 }

@@ -23,8 +23,8 @@ type scan struct {
 	// raftFaults are those of the stream's Raft log.
 	raftFaults []string
 	lastSeq    uint64
-	// openEnded says that a Raft log ends in damaged entries, whose number is unknown.
-	openEnded bool
+	// lastEntry is the latest entry that the Raft log may have had.
+	lastEntry position
 }
 
 // Verify reads every stream of a server that is not running, and returns the copies that are Damaged or Salvaged. It
@@ -41,7 +41,7 @@ func (s Store) VerifyWithRaftLogs(ctx context.Context) (reports []Report, lastSe
 	if err != nil {
 		return nil, nil, fmt.Errorf("verify the Raft logs: %w", err)
 	}
-	list, err := s.scanStreamList()
+	list, err := s.scanRaftLogs([]string{StreamList})
 	if err != nil {
 		return nil, nil, fmt.Errorf("verify the list of streams: %w", err)
 	}
@@ -93,7 +93,7 @@ func newReport(stream, dir string, found scan) *Report {
 	}
 	r := &Report{
 		Stream: stream, State: Damaged, Detail: faults[0], Found: time.Now().UTC(), LastSeq: found.lastSeq,
-		Path: dir, InRaftLog: len(found.raftFaults) > 0,
+		Path: dir, InRaftLog: len(found.raftFaults) > 0, lastEntry: found.lastEntry,
 	}
 	if more := len(faults) - 1; more > 0 {
 		r.Detail += fmt.Sprintf(", and there are %d more errors", more)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
@@ -35,10 +36,11 @@ func TestDamagedStreamList_KeepsAStreamThatTheOtherNodeLacks(t *testing.T) {
 	behind.Start()
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		waiting := lastLine(damaged.Output(), "waiting for a node with an intact")
-		return strings.Contains(waiting, behind.Name()+": intact"), damaged.Output()
+		return waiting != "" && !strings.Contains(waiting, behind.Name()+": unreachable"), damaged.Output()
 	})
 
 	intact.Start()
+	awaitServer(t, damaged)
 	for _, n := range []*cloud.Node{damaged, intact, behind} {
 		n.WaitReady()
 		hasLateRecord(t, n, stream)
@@ -65,23 +67,78 @@ func TestDamagedStreamList_RecoverNamesTheUnlistedStream(t *testing.T) {
 	damaged.Start()
 	damaged.WaitReady()
 	hasParameters(t, damaged, -1)
+	testkit.Must(jetStreamOf(t, damaged).Stream(t.Context(), stream))(t)
 }
 
 func TestDamagedRaftSnapshots_AreRebuilt(t *testing.T) {
 	testkit.RequireFull(t)
 	t.Parallel()
 	nodes := formWithParameters(t)
-	damaged := nodes[0]
+	damaged := nodes[2] // the first node leads the list, and its successor would compact it at once
 	damaged.Stop()
 	damageSnapshots(t, filepath.Join(damaged.Dir, raftGroups, "_meta_"))
 	damageSnapshots(t, parametersGroup(t, damaged))
 	damaged.Start()
+	awaitServer(t, damaged)
 	damaged.WaitReady()
 	awaitDoctor(t, damaged, 0, "note: the list of streams on "+damaged.Name()+" was found damaged")
 	awaitDoctor(t, damaged, 0, "note: the copy of KV_spinifex-ssm on "+damaged.Name()+" was found damaged")
 
 	nodes[1].Kill()
 	hasParameters(t, damaged, -1)
+}
+
+func TestDamagedStreamList_OnTwoNodes(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	nodes := formWithParameters(t)
+	for _, n := range nodes {
+		n.Stop()
+	}
+	for _, n := range nodes[:2] {
+		damageSnapshots(t, filepath.Join(n.Dir, raftGroups, "_meta_"))
+	}
+	for _, n := range nodes {
+		n.Start()
+	}
+	for _, n := range nodes {
+		n.WaitReady()
+		hasParameters(t, n, -1)
+	}
+	for _, n := range nodes[:2] {
+		awaitDoctor(t, n, 0, "note: the list of streams on "+n.Name()+" was found damaged")
+	}
+}
+
+// The last release cannot verify its list, and responds that it has no such stream.
+func TestDamagedStreamList_BesideTheLastRelease(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	last := testkit.Must(process.ReleaseBinary(t.Context(), process.LastRelease))(t)
+	program := filepath.Join(t.TempDir(), "spinifex")
+	require.NoError(t, os.Symlink(last, program))
+	nodes := cloud.FormOf(t, []cloud.Options{{Binary: last}, {Binary: last}, {Binary: program}})
+	upgraded := nodes[2]
+	putParameters(t, upgraded)
+	for _, n := range nodes {
+		n.Stop() // which compacts the list, as the first minute of a cluster would
+	}
+	damageSnapshots(t, filepath.Join(upgraded.Dir, raftGroups, "_meta_"))
+	require.NoError(t, os.Remove(program))
+	require.NoError(t, os.Symlink(binary, program))
+	for _, n := range nodes {
+		n.Start()
+	}
+	upgraded.WaitReady()
+	hasParameters(t, upgraded, -1)
+}
+
+// awaitServer allows for the minute that a new cluster needs to compact its list.
+func awaitServer(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+		return strings.Contains(n.Output(), "embedded NATS server started"), n.Output()
+	})
 }
 
 func damageSnapshots(t *testing.T, group string) {

@@ -71,7 +71,9 @@ func OpenReplayed(
 		return nil, Replay{}, fmt.Errorf("apply the Raft logs: %w", err)
 	}
 	if err != nil {
-		log.Warn("the list of streams is damaged, and no Raft log could be applied", "error", err)
+		log.Warn("this node's list of streams is damaged, so no Raft log can be applied", "error", err)
+	} else if listDamaged {
+		log.Warn("this node's list of streams is damaged, so the Raft logs of unlisted streams cannot be applied")
 	}
 	var result Replay
 	for _, name := range slices.Sorted(maps.Keys(before)) {

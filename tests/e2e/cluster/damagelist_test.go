@@ -60,6 +60,7 @@ func TestDamagedStreamList_RecoverNamesTheUnlistedStream(t *testing.T) {
 	command := []string{"cluster", "recover", "--no-backup", "--yes"}
 	r = damaged.Spinifex(command...)
 	require.Equal(t, 1, r.Status, r.Stdout)
+	assert.Contains(t, r.Stderr, "list of streams is damaged")
 	_, incomplete, _ := strings.Cut(lastLine(r.Stderr, "--accept-incomplete"), "--accept-incomplete ")
 	require.Contains(t, incomplete, stream, r.Stderr)
 	r = damaged.Spinifex(append(command, "--accept-incomplete", strings.TrimSpace(incomplete))...)

@@ -76,7 +76,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 				waiting = append(waiting, r)
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
-					log.Error("a stream is damaged; waiting for a node with an intact, current copy to lead it",
+					log.Error("a stream is damaged; waiting for a node with an intact, current copy",
 						"remedy", remedy(r, others))
 				}
 			}
@@ -98,13 +98,13 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 // remedy tells the operator of a node that waits for an intact copy what to do.
 func remedy(r storecheck.Report, others storecheck.Copies) string {
 	switch {
+	case r.Stream == storecheck.StreamList:
+		return "start all nodes; if one is lost for good, or this persists for two minutes, restore a backup or run " +
+			"spinifex cluster recover, on a node with an intact list of streams unless another one ran longer"
 	case others.Count(storecheck.CopyUnreachable) > 0:
 		return "start or replace the unreachable nodes, and check the connections to their cluster.listen"
 	case others.Count(storecheck.CopyUnchecked) > 0:
 		return "upgrade the unchecked nodes, so that they can verify their copies"
-	case r.Stream == storecheck.StreamList:
-		return "if this persists for two minutes, restore a backup, " +
-			"or run spinifex cluster recover on the node that stopped last"
 	case r.InRaftLog:
 		return "if this persists, restore a backup, or keep this node's records with spinifex cluster recover; " +
 			"salvaging the other nodes instead gives up the records that only this one has"

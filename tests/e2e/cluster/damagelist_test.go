@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,7 +76,7 @@ func TestDamagedRaftSnapshots_AreRebuilt(t *testing.T) {
 	testkit.RequireFull(t)
 	t.Parallel()
 	nodes := formWithParameters(t)
-	damaged := nodes[2] // the first node leads the list, and its successor would compact it at once
+	damaged := nodes[2] // the first node usually leads the list, and its successor would compact it at once
 	damaged.Stop()
 	damageSnapshots(t, filepath.Join(damaged.Dir, raftGroups, "_meta_"))
 	damageSnapshots(t, parametersGroup(t, damaged))
@@ -93,6 +94,12 @@ func TestDamagedStreamList_OnTwoNodes(t *testing.T) {
 	testkit.RequireFull(t)
 	t.Parallel()
 	nodes := formWithParameters(t)
+	// The leader stays intact and stops last, because only its list is certain to have every entry.
+	leader := slices.IndexFunc(nodes, func(n *cloud.Node) bool {
+		return strings.Contains(lastLine(n.Output(), "metadata leader"), "Self is new")
+	})
+	require.NotEqual(t, -1, leader)
+	nodes[2], nodes[leader] = nodes[leader], nodes[2]
 	for _, n := range nodes {
 		n.Stop()
 	}

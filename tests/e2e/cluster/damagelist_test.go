@@ -96,7 +96,8 @@ func TestDamagedStreamList_OnTwoNodes(t *testing.T) {
 	nodes := formWithParameters(t)
 	// The leader stays intact and stops last, because only its list is certain to have every entry.
 	leader := slices.IndexFunc(nodes, func(n *cloud.Node) bool {
-		return strings.Contains(lastLine(n.Output(), "metadata leader"), "Self is new")
+		_, since, led := strings.CutLast(n.Output(), "Self is new JetStream cluster metadata leader")
+		return led && !strings.Contains(since, "cluster new metadata leader")
 	})
 	require.NotEqual(t, -1, leader)
 	nodes[2], nodes[leader] = nodes[leader], nodes[2]
